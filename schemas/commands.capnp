@@ -133,5 +133,9 @@ struct Command {
     announceProblem :group { problem @117 :Row; text @118 :Text; }
     noteVolumeReplica :group { volume @125 :UInt64; holder @126 :UInt64; keptMs @127 :UInt64; isDropped @128 :Bool; }
     promoteVolume :group { promoted @129 :RowKey; unchangedSince @130 :UInt64; to @131 :UInt64; pool @132 :UInt64; uuids @133 :List(Pair); }
+    recordPosition :group { positioned @135 :RowKey; lineage @136 :Text; position @137 :UInt64; version @138 :UInt64; fault @139 :UInt8; message @140 :Text; hasLostRecords @141 :Bool; }
+    noteNewerReplica :group { replicated @142 :RowKey; lineage @143 :Text; holder @144 :UInt64; hasDiverged @145 :Bool; message @146 :Text; }
+    acceptFiles :group { accepted @147 :Row; unchangedSince @148 :UInt64; kept @149 :List(Row); position @150 :UInt64; }
+    adoptReplica :group { adopted @151 :Row; holder @152 :UInt64; kept @153 :List(Row); keptMs @154 :UInt64; }
   }
 }

@@ -436,9 +436,9 @@ struct record_events {
 };
 #define FIELDS_record_events(F) F(events, Events)
 
-/// Stores the `oidc_provider`, the `acme_state`, the `maintenance_plan` or a `delivery_cursor`,
-/// unless the stored record has changed since `head.modified`. A `drill_result` always replaces the
-/// stored one.
+/// Stores the `oidc_provider`, the `acme_state`, the `maintenance_plan`, a `pending_failover` or a
+/// `delivery_cursor`, unless the stored record has changed since `head.modified`. A `drill_result`
+/// always replaces the stored one.
 struct store_progress {
   object value;
   bool operator==(const store_progress&) const = default;
@@ -476,6 +476,56 @@ struct promote_volume {
 };
 #define FIELDS_promote_volume(F) \
   F(key, Promoted), F(expected, UnchangedSince), F(owner, To), F(pool, Pool), F(uuids, Uuids)
+
+/// The owner of an instance or volume records how far its files have advanced, or their fault.
+struct record_position {
+  row_key key;
+  std::string lineage;
+  std::uint64_t position = 0;  ///< 0 keeps the stored position
+  log_index version{};
+  file_fault fault = file_fault::none;
+  std::string message{};          ///< if not empty, the text of a warning
+  bool has_lost_records = false;  ///< the files know log entries that the cluster has lost
+  bool operator==(const record_position&) const = default;
+};
+#define FIELDS_record_position(F)                                                      \
+  F(key, Positioned), F(lineage, Lineage), F(position, Position), F(version, Version), \
+      F(fault, Fault), F(message, Message), F(has_lost_records, HasLostRecords)
+
+/// The owner of an instance records whether a replica has a sync that the owner's files lack.
+struct note_newer_replica {
+  row_key key;
+  std::string lineage;
+  member_id on;
+  bool has_diverged = false;
+  std::string message{};  ///< the text of the warning; empty if the replica is not newer
+  bool operator==(const note_newer_replica&) const = default;
+};
+#define FIELDS_note_newer_replica(F)                                                    \
+  F(key, Replicated), F(lineage, Lineage), F(on, Holder), F(has_diverged, HasDiverged), \
+      F(message, Message)
+
+/// Makes the record of a held instance or volume describe the files that a member has.
+struct accept_files {
+  object value;  ///< the record, with the owner, the files and the settings to continue from
+  log_index expected;
+  std::vector<object> kept;  ///< all snapshots from then on
+  std::uint64_t position = 0;
+  bool operator==(const accept_files&) const = default;
+};
+#define FIELDS_accept_files(F) \
+  F(value, Accepted), F(expected, UnchangedSince), F(kept, Kept), F(position, Position)
+
+/// Records a replica of an instance or volume that the member `on` has on its disk. An object that
+/// has no files or no record any more awaits the promotion of that replica afterwards.
+struct adopt_replica {
+  object value;  ///< the object's last known record
+  member_id on;
+  std::vector<object> kept;   ///< its snapshots, and an instance's volumes with their snapshots
+  std::uint64_t kept_ms = 0;  ///< for a volume: see `volume_replica`
+  bool operator==(const adopt_replica&) const = default;
+};
+#define FIELDS_adopt_replica(F) F(value, Adopted), F(on, Holder), F(kept, Kept), F(kept_ms, KeptMs)
 
 /// All commands, in the order of commands.capnp: name, name there, first format that has it. V: its
 /// one field stands there in place of a group; N: it has none.
@@ -526,7 +576,11 @@ struct promote_volume {
   V(store_progress, StoreProgress, sixth)                  \
   C(announce_problem, AnnounceProblem, sixth)              \
   C(note_volume_replica, NoteVolumeReplica, seventh)       \
-  C(promote_volume, PromoteVolume, seventh)
+  C(promote_volume, PromoteVolume, seventh)                \
+  C(record_position, RecordPosition, seventh)              \
+  C(note_newer_replica, NoteNewerReplica, seventh)         \
+  C(accept_files, AcceptFiles, seventh)                    \
+  C(adopt_replica, AdoptReplica, seventh)
 using command_body = one_of_many<void ALL_COMMANDS(AS_TYPE, AS_TYPE, AS_TYPE)>;
 
 struct command {

@@ -102,7 +102,6 @@
   X(confirmed_backups, seventh, "A backup counts only after its attempt was recorded as complete") \
   X(default_pool_storage, seventh, "A new pool named default stores its own instances")            \
   X(atomic_stateful_stops, seventh, "One log entry stops a VM and orders its memory to be saved")  \
-  X(log_repair, seventh, "A member with a damaged Raft log catches up from the leader")            \
   X(unpacked_images, seventh,                                                                      \
     "An unpacked image belongs to its instances, and counts towards their project's limit")        \
   X(intact_image_copies, seventh, "Only an intact file counts as a copy of an image")              \

@@ -165,6 +165,15 @@ struct Volume {
   dependsOn @7 :UInt64;
 }
 struct VolumeReplica { keptMs @0 :UInt64; standsIn @1 :Bool; }
+struct FilePosition {
+  lineage @0 :Text;
+  position @1 :UInt64;
+  version @2 :UInt64;
+  fault @3 :UInt8;
+  newerReplicas @4 :List(UInt64);
+  hasDiverged @5 :Bool;
+}
+struct PendingFailover { leaseMs @0 :UInt64; awaitsLeader @1 :Bool; }
 struct VolumeSnapshot {
   name @0 :Text;
   uuid @1 :Text;
@@ -315,6 +324,7 @@ struct MemberStanding {
   roleSinceMs @4 :UInt64;
   level @5 :UInt32;
   isLeftOut @6 :Bool;
+  isDead @7 :Bool;
 }
 
 struct Vault { name @0 :Text; uuid @1 :Text; description @2 :Text; config @3 :List(Pair); secrets @4 :List(Pair); epoch @5 :UInt64; }
@@ -488,5 +498,7 @@ struct Row {
     drillResult @46 :DrillResult;
     maintenancePlan @47 :MaintenancePlan;
     volumeReplica @48 :VolumeReplica;
+    filePosition @49 :FilePosition;
+    pendingFailover @50 :PendingFailover;
   }
 }

@@ -104,6 +104,8 @@ bool is_named(table t) {
     case table::drill_result:
     case table::maintenance_plan:
     case table::volume_replica:
+    case table::file_position:
+    case table::pending_failover:
     case table::evacuation_plan:
     case table::application_revision:
     case table::volume:  // another member may have one of that name

@@ -10,6 +10,7 @@
 #include "schemas/maintenance_records.hpp"
 #include "schemas/network_records.hpp"
 #include "schemas/notification_records.hpp"
+#include "schemas/recovery_records.hpp"
 #include "schemas/replica_records.hpp"
 #include "schemas/requestor.hpp"
 #include "schemas/spread_records.hpp"
@@ -410,12 +411,13 @@ struct member_standing {
   std::uint64_t role_since_ms = 0;
   std::uint32_t level = 0;   ///< of its build, as it has told; 0: it has not
   bool is_left_out = false;  ///< the cluster was recovered without the member
+  bool is_dead = false;      ///< an operator has confirmed in that recovery that the server is off
   bool operator==(const member_standing&) const = default;
 };
 #define FIELDS_member_standing(F)                                                 \
   F(is_offline, IsOffline), F(silent_since_ms, SilentSinceMs), F(role, Role),     \
       F(role_reason, RoleReason), F(role_since_ms, RoleSinceMs), F(level, Level), \
-      F(is_left_out, IsLeftOut, seventh, 1)
+      F(is_left_out, IsLeftOut, seventh, 1), F(is_dead, IsDead, seventh, 2)
 
 /// Members carry the names of their groups. An old log has no row for "default".
 struct cluster_group {
@@ -537,7 +539,9 @@ struct leftover {
   R(delivery_cursor, DeliveryCursor, sixth)           \
   R(drill_result, DrillResult, sixth)                 \
   R(maintenance_plan, MaintenancePlan, sixth)         \
-  R(volume_replica, VolumeReplica, seventh)
+  R(volume_replica, VolumeReplica, seventh)           \
+  R(file_position, FilePosition, seventh)             \
+  R(pending_failover, PendingFailover, seventh)
 using object = one_of_many<void ALL_RECORDS(AS_TYPE)>;
 using row_ptr = std::shared_ptr<const object>;  ///< a row that many share; null: there is none
 

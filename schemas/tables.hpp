@@ -72,7 +72,9 @@ enum class table : std::uint8_t {
   drill_result = 46,
   maintenance_plan = 47,
   volume_replica = 48,
-  last = volume_replica,
+  file_position = 49,
+  pending_failover = 50,
+  last = pending_failover,
 };
 
 /// The key of a record. `project` is unset for tables without projects. For snapshots and backups,

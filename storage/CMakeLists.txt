@@ -21,6 +21,6 @@ muster_library(muster_storage
 muster_library(muster_image_files
   SOURCES images/image_files.cpp images/fingerprint_check.cpp images/image_archive.cpp images/left_out.cpp images/unsent_metadata.cpp images/split_image.cpp images/image_writer.cpp images/tarball.cpp images/disk_archive.cpp images/parts/backup_index.cpp images/parts/deferred_acls.cpp images/parts/gzip_reader.cpp images/parts/modest_yaml.cpp images/parts/shifted_owners.cpp images/parts/tar_bytes.cpp images/parts/unpacked_file.cpp images/content_cuts.cpp images/compressed_pieces.cpp images/image_chunks.cpp images/incoming_image.cpp
   LINKS muster_files PkgConfig::ARCHIVE PkgConfig::YAML PkgConfig::ZLIB)
-muster_core(muster_instance_files_core SOURCES instances/replicas_core.cpp instances/stream_plan.cpp instances/schedule.cpp instances/snapshot_names.cpp)
+muster_core(muster_instance_files_core SOURCES instances/replicas_core.cpp instances/sync_history.cpp instances/stream_plan.cpp instances/schedule.cpp instances/snapshot_names.cpp)
 muster_sources(sources instances)
-muster_library(muster_instance_files SOURCES ${sources} LINKS muster_instance_files_core muster_image_files)
+muster_library(muster_instance_files SOURCES ${sources} LINKS muster_instance_files_core muster_image_files muster_codec)

@@ -19,7 +19,9 @@
 #include "actors/workflows/members/job_warnings.hpp"
 #include "actors/workflows/members/lost_members.hpp"
 #include "actors/workflows/members/member_return.hpp"
+#include "actors/workflows/members/pending_failovers.hpp"
 #include "actors/workflows/members/rebalancing.hpp"
+#include "actors/workflows/recovery/rollback_resolver.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "http/legacy/legacy_routes.hpp"
 #include "http/resources/cluster/joining.hpp"
@@ -87,8 +89,8 @@ node::node_settings daemon::hooks() {
   n.show_replaced = [this] { subscriptions_.publish_replacement(); };
   n.on_standing_changed = [this] {
     using membership::task;
-    for (const auto which :
-         {task::announce_address, task::reset, task::report_exclusion, task::resume_join})
+    for (const auto which : {task::announce_address, task::reset, task::report_exclusion,
+                             task::resume_join, task::stop_duplicates})
       caf::anon_send(membership_, membership::check_task{which});
   };
   n.cut_off = [this](const std::string& print, link::cutoff when) { cut_off(print, when); };
@@ -367,7 +369,9 @@ void daemon::ready() {
   spawn(workflows::health_checks_actor, health_changes_, reconcile::work_starter{});
   for (const auto of : {workflows::make_member_return, workflows::make_backup_cleaner,
                         failover::make_protection_monitor, drills::make_drill_schedule,
-                        maintenance::make_plan_runner, workflows::make_job_warnings})
+                        maintenance::make_plan_runner, workflows::make_job_warnings,
+                        workflows::make_pending_failovers, workflows::make_rollback_resolver,
+                        workflows::make_unlisted_files_warning})
     reconcile::run_periodically(controller_tasks_, of(*work_, stop_member));
   controllers_.push_back(caf::actor_cast<caf::actor>(healer_));
   has_controllers_ = true;

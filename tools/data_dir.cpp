@@ -24,6 +24,13 @@ result<std::string> enter_data_dir(const std::string& as_typed) {
   std::error_code failed;
   const auto name = std::filesystem::canonical(as_typed, failed).string();
   if (failed) return fail(errc::bad_request, as_typed + ": " + failed.message());
+  if (const auto running = instances::running_without_files(name); !running.empty())
+    return fail(errc::refused,
+                "instances that were started from " + name + " still run, but their directories " +
+                    "are gone from it: " + instances::names_of(running) +
+                    ". This server would not know them, and they could run twice. Put the former "
+                    "data directory back, or stop them with: muster shutdown --data-dir " +
+                    name);
   const auto file = name + "/data-dir";
   auto kept = storage::read_file(file, 64u << 10);
   if (!kept && kept.error().code != errc::not_found) return kept.error();

@@ -3,6 +3,7 @@
 #include "actors/instances/order_log.hpp"
 #include "actors/instances/order_scheduling.hpp"
 #include "actors/instances/reconciler.hpp"
+#include "actors/instances/recovery/positions.hpp"
 #include "actors/instances/recovery/record_files.hpp"
 #include "actors/instances/volume_maintenance.hpp"
 #include "actors/instances/worker.hpp"
@@ -32,6 +33,7 @@ bool leaves_it_alone(const orders::any& what) {
 status carry_out_or_fail(const instances_settings& with, const order& what) try {
   auto how = carry_out(with, what);
   if (how) write_record_after(with, what);
+  if (how) advance_positions_after(with, what);
   return how;
 } catch (const std::exception& e) {
   return fail(errc::refused, std::string("Internal error: ") + e.what());

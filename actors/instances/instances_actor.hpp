@@ -32,6 +32,8 @@ struct instances_settings {
   std::function<void(const std::string&)> log;
   /// Before an instance starts: whether it may run on this member now.
   std::function<status(const state_view&, const instance&)> admit;
+  /// Before the first start in this run: records whether a replica is newer than the files. Blocks.
+  std::function<status(const instance&)> check_replicas{};
   /// When a starting instance has its addresses: waits until the rules for its NICs are in force.
   std::function<status(const instance&)> await_nic_rules = [](const instance&) { return ok(); };
   /// Whether the member that has the volume has files of that uuid for it. Blocks.

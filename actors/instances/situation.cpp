@@ -1,5 +1,6 @@
 #include "actors/instances/situation.hpp"
 
+#include "actors/instances/former_leases.hpp"
 #include "actors/state/instance_references.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
@@ -81,7 +82,8 @@ void note_absence(const acting_member& me, situation& now) {
   for (const auto& [id, row] : now.rows) {
     const auto here = now.seen.find(id);
     const bool is_running = here != now.seen.end() && here->second.is_running;
-    if (is_out && row.owner == me.self && !is_running) now.held_back.insert(id);
+    if (row.owner == me.self && !is_running && (is_out || has_former_lease(*me.view, id)))
+      now.held_back.insert(id);
     const bool came_from_here = origin_of(*me.view, row) == me.self;
     if (row.owner != me.self &&
         (came_from_here || replica_policy_of(*me.view, row).healing == "recreate"))

@@ -6,6 +6,7 @@
 #include "actors/instances/drivers/settling.hpp"
 #include "actors/instances/holding.hpp"
 #include "actors/instances/recovery/lost.hpp"
+#include "actors/instances/recovery/positions.hpp"
 #include "actors/instances/recovery/record_files.hpp"
 #include "actors/instances/setting_warnings.hpp"
 #include "actors/instances/shared/root_disks.hpp"
@@ -19,6 +20,7 @@
 #include "actors/reconcile/job_failures.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "storage/driver_pools/volume_pools.hpp"
 #include "storage/instances/exit_causes.hpp"
@@ -84,6 +86,9 @@ void maintain_instance(const instances_settings& with, const idle_instance& one,
   }
   const auto directory = container_directory(with.data_dir, row.head.id);
   note_record(*me->view, row, directory, rounds.noted[row.head.id]);
+  if (!follow_idle_instance(position_access_of(with), row))
+    return due.push_back({key_of(row), orders::maintain{}});
+  if (!check_nothing_held(*me->view, row)) return;
   if (row.wanted == power::running && one.seen.is_frozen)  // a copy of its files was interrupted
     return due.push_back({key_of(row), orders::unfreeze{}});
   if (is_application(row.config) && one.is_steady)
@@ -108,14 +113,20 @@ void write_changed_records(const instances_settings& with, const pool_upkeep& wh
                            volume_rounds& rounds) {
   for (const auto& one : what.instances)
     if (const auto me = with.acting())
-      if (const auto row = me->view->row<instance>(one.row.head.project, one.row.head.id))
+      if (const auto row = me->view->row<instance>(one.row.head.project, one.row.head.id)) {
         write_record_of(*me, *row, with.data_dir);
+        follow_idle_instance(position_access_of(with), *row);  // the next full pass finds faults
+      }
   for (const auto& v : what.changed_volumes)
     if (const auto me = with.acting())
       if (const auto row = me->view->row<volume>(v.head.project, v.head.id);
-          row && row->owner == me->self && row->pool == v.pool)
+          row && row->owner == me->self && row->pool == v.pool &&
+          fault_of(*me->view, *row) != file_fault::lost) {
         note_record(*me->view, *row, paths::volume(with.data_dir, what.pool, row->uuid),
                     rounds.noted[v.head.id]);
+        ignore_error(update_position(position_access_of(with), key_of(v), position_step::follow),
+                     "the next full pass tries again");
+      }
 }
 
 /// Forgets the objects that have left the pool.

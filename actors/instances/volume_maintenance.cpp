@@ -3,6 +3,7 @@
 #include "actors/instances/holding.hpp"
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/recovery/moved_files.hpp"
+#include "actors/instances/recovery/positions.hpp"
 #include "actors/instances/snapshots/snapshot_retries.hpp"
 #include "actors/pools/volumes/volume_upkeep.hpp"
 #include "actors/reconcile/job_failures.hpp"
@@ -11,6 +12,7 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/disk_sources.hpp"
 #include "schemas/features.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/shared_pools.hpp"
 #include "storage/identity.hpp"
@@ -297,6 +299,9 @@ status maintain_volumes(const std::shared_ptr<const instances_settings>& with,
   auto size_enforced = ok();
   for (const auto& v : me.view->referring<volume>(by_id(table::member, me.self))) {
     if (state::pool_name(*me.view, v) != pool) continue;
+    ignore_error(update_position(position_access_of(*with), key_of(v), position_step::follow),
+                 "the next pass tries again");
+    if (const auto later = with->acting(); !later || !check_not_held(*later->view, v)) continue;
     if (is_local) record_volume(*me.view, with->data_dir, v, rounds.noted[v.head.id]);
     if (is_local && !value_in(v.config, "size").empty())
       if (auto held = volumes::hold_to_size(state_of(*with), with->data_dir, key_of(v));

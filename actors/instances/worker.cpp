@@ -3,11 +3,13 @@
 #include "actors/host/instance_devices/reservations.hpp"
 #include "actors/host/limits/enforcement.hpp"
 #include "actors/host/net/netns.hpp"
+#include "actors/instances/former_leases.hpp"
 #include "actors/instances/holding.hpp"
 #include "actors/instances/host_devices.hpp"
 #include "actors/instances/ready_state.hpp"
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/recovery/moved_files.hpp"
+#include "actors/instances/recovery/positions.hpp"
 #include "actors/instances/recovery/recovery_lock.hpp"
 #include "actors/instances/setting_warnings.hpp"
 #include "actors/instances/shared/root_disks.hpp"
@@ -290,6 +292,7 @@ public:
     drivers().store->restore_pool_link(box_);
     images_ = home_of(*view, row_.head.project, "images");
     if (is_of_another(box_) && is_removal) return ok();
+    MUSTER_TRY(check_files_before(with_, what_, row_));
     if (is_of_another(box_) && !orders::is_one_of<orders::create, orders::start>(what_.what))
       return fail(errc::refused, "the instance's files are not on this member: the files in " +
                                      container_directory(with_.data_dir, row_.head.id) +
@@ -395,6 +398,7 @@ private:
     const auto me = with_.acting();
     if (!me)
       return fail(errc::unavailable, "this server is not currently an active cluster member");
+    MUSTER_TRY(await_former_lease(with_, row_, !what_.is_own));
     if (auto attached = attach_for_start(with_, *me, row_); !attached) return attached;
     if (auto may = with_.admit(*me->view, row_); !may) return may;
     hold_volumes();

@@ -1,6 +1,7 @@
 #include "actors/membership/membership_actor.hpp"
 
 #include "actors/node/node.hpp"
+#include "actors/node/removal/former_members.hpp"
 #include "actors/raft/guarded.hpp"
 #include "actors/reconcile/workers.hpp"
 #include "schemas/basic/log_lines.hpp"
@@ -23,6 +24,8 @@ bool is_due(node::node& server, task which) {
       return server.identity().is_excluded();
     case task::resume_join:
       return server.has_interrupted_join();
+    case task::stop_duplicates:
+      return server.is_former_member();
   }
   return false;
 }
@@ -39,6 +42,8 @@ const char* description_of(task which) {
       return "report of this server's exclusion";
     case task::resume_join:
       return "interrupted join";
+    case task::stop_duplicates:
+      return "stop of the instances that run elsewhere";
   }
   return "";
 }
@@ -70,6 +75,8 @@ attempt_ended attempt(node::node& server, const rpc::client& peers, task which,
     case task::resume_join:
       server.resume_join();
       return {which, 2s};
+    case task::stop_duplicates:
+      return {which, node::stop_instances_running_elsewhere(server, stop) ? 1s : 30s};
   }
   return {which, 0ms};
 }

@@ -13,7 +13,8 @@ enum class task : unsigned char {
   fetch_certificate,
   reset,
   report_exclusion,
-  resume_join
+  resume_join,
+  stop_duplicates
 };
 
 /// Starts the task if it is due. The task is repeated until it is no longer due.

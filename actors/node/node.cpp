@@ -1,6 +1,7 @@
 #include "actors/node/node.hpp"
 
 #include "actors/host/limits/running.hpp"
+#include "actors/node/removal/former_members.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/node/stores/damage_tracker.hpp"
 #include "actors/state/cluster/outdated.hpp"
@@ -97,6 +98,8 @@ status node::start(bool bootstrap) {
     if (auto adopted = adopt_accepted(with_.data_dir, *accepted); !adopted) return adopted;
   auto found = find_identity(with_.data_dir);
   if (!found) return found.error();
+  is_superseded_ = *found && is_stored_as_superseded(with_.data_dir, (*found)->epoch_counter);
+  if (is_superseded_) with_.log(barred()->detail);
   if (!*found)
     if (auto begun = begin_new(bootstrap); !begun) return begun;
   if (auto loaded = load_certificates(); !loaded) return loaded;
@@ -414,6 +417,7 @@ void node::keep_house() {
                 clock::now() + limits::write_deadline, [](const auto&) {});
   };
   identity_.resolve_old_warnings(*(*r)->view());
+  resolve_former_contacts(*this);
   for (const auto& key : state::outlived_warnings(*(*r)->view(), wall))
     begin(erase_object{key, {}});
   if (state::has_outdated(*(*r)->view(), wall)) begin(drop_outdated{});

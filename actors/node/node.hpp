@@ -172,6 +172,8 @@ public:
   void learn_removal(const removal_notice& notice);
   /// Set if this server was taken out and still holds what it had: nothing is served then.
   [[nodiscard]] std::optional<std::string> why_removed() const;
+  /// Returns whether this server was removed by force, or left out of a recovery.
+  [[nodiscard]] bool is_former_member() const;
   /// Returns whether this server was removed, and may become empty without an operator.
   [[nodiscard]] bool awaits_reset() const;
   /// Becomes a new empty server; the old state is kept aside. Blocks.

@@ -1,4 +1,5 @@
 #include "actors/node/node.hpp"
+#include "actors/node/removal/former_members.hpp"
 #include "actors/node/snapshots/https_source.hpp"
 #include "schemas/basic/limits.hpp"
 #include "storage/threads/waits.hpp"
@@ -90,10 +91,14 @@ link::links_settings node::link_settings() {
 /// Logs, once per member, that the member `of` is in a different epoch. That means that the cluster
 /// was recovered, and that either `of` or this member was left out.
 void node::note_epoch(const link::peer& of, const codec::hello& own, const codec::hello& theirs) {
+  if (theirs.epoch_counter < own.epoch_counter) note_former_contact(*this, of.id);
   if (other_epochs_.update(of.id, [](bool& is_logged) { return std::exchange(is_logged, true); }))
     return;
   if (theirs.epoch_counter > own.epoch_counter) {
     is_superseded_ = true;
+    warn_on_error(store_superseded(with_.data_dir, own.epoch_counter),
+                  "Failed to record that the cluster was recovered without this member");
+    with_.on_standing_changed();
     return with_.log(barred()->detail);
   }
   if (theirs.epoch_counter < own.epoch_counter)
@@ -121,6 +126,9 @@ void node::note_refusal(const link::peer& by) {
     return with_.log(by.name + " rejects this member: server.crt in " + with_.data_dir +
                      " is not the certificate that the cluster knows. Restore the old server.crt "
                      "and server.key, and restart this member");
+  if (leader())
+    return with_.log(by.name + " rejects this member, which the leader accepts. The server " +
+                     by.name + " may have been reset");
   with_.log(by.name +
             " rejects this member: if this member was replaced, run `muster reset --data-dir " +
             with_.data_dir + " --yes` and let it join again with a new token");

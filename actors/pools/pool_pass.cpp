@@ -427,8 +427,10 @@ private:
     auto gone = how && !stays && !has_successor ? (*how)->remove(w) : ok();
     if (gone) gone = state_.made->forget(key);
     if (!gone && is_strange_pool) {
-      with_.log("the storage pool " + w.name +
-                " of an earlier cluster could not be removed: " + gone.error().detail);
+      with_.log("The storage pool " + w.name + " of an earlier cluster stays on the disk. " +
+                (gone.error().code == errc::refused
+                     ? "\"incus admin recover\" offers the instances and volumes in that pool"
+                     : gone.error().detail));
       warn_on_error(state_.made->forget(key), "Failed to forget the storage pool " + w.name);
     } else if (!gone) {
       state_.failed[key] = 0;

@@ -39,7 +39,7 @@ void add_rejoin_steps(const state_view& s, problem& p) {
   p.steps.push_back(
       {"Then start musterd there, and pass this token to muster join. Afterwards, incus admin "
        "recover on " +
-           name + " finds its instances",
+           name + " finds its instances and volumes",
        "muster token " + name + " --replace"});
   p.steps.push_back(removal_step(name));
   add_promotion_steps(s, p,

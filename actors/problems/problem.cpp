@@ -59,7 +59,9 @@ problem make_problem(const state_view& s, const subject& is, std::string cause,
   if (const auto about = is.about.id ? s.get(is.about) : nullptr) {
     p.name = name_of(*about);
     p.entity_url = state::path_of(s, *about);
-    if (is.of == kind::volume_promotion_awaited)
+    if (const auto* gone = std::get_if<removed_member>(about.get())) p.name = gone->name;
+    if (is.about.where == table::volume &&
+        (is.of == kind::volume_promotion_awaited || is.of == kind::files_set_back))
       p.name = state::pool_name(s, std::get<volume>(*about)) + "/" + p.name;
     if (is.about.where == table::image) p.name = p.name.substr(0, fingerprint_digits_shown);
   }

@@ -1,6 +1,7 @@
 #include "actors/replicas/call_handlers.hpp"
 
 #include "actors/replicas/base_images.hpp"
+#include "actors/replicas/replica_checks.hpp"
 #include "actors/replicas/stored_replicas.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -95,6 +96,21 @@ status serve(const context& ctx, const incoming&, const calls::open_replica& r) 
   return i ? open_replica(ctx, *i, r.number) : i.error();
 }
 
+status serve(const context& ctx, const incoming& from, const calls::compare_replica& r) {
+  const auto i = find_instance(ctx, r.of);
+  MUSTER_TRY(i);
+  if (i->owner != ctx.server().self() || i->status == instance_status::creating ||
+      i->status == instance_status::error)
+    return fail(errc::not_found, "the instance's files are not on this member");
+  for (const auto& m : ctx.server().local_view()->all<member>())
+    if (m.fingerprint == from.fingerprint) {
+      MUSTER_TRY(
+          compare_replica(ctx, *i, m.id(), {{m.id(), {r.generation, r.tree}, r.number, r.age_ms}}));
+      return check_in_position(position_access_of(ctx), key_of(*i));
+    }
+  return fail(errc::not_found, "Cluster member not found");
+}
+
 }  // namespace
 
 result<instance> find_arriving(const context& ctx, const rpc::object_ref& of,
@@ -107,7 +123,7 @@ result<instance> find_arriving(const context& ctx, const rpc::object_ref& of,
 void add_call_handlers(rpc::handlers& calls, const context& ctx) {
   calls.on_each<calls::ensure_image, calls::receive_image, calls::describe_replica,
                 calls::receive_sync, calls::list_replica, calls::open_replica,
-                calls::confirm_replicas, calls::prepare_failover>(
+                calls::confirm_replicas, calls::prepare_failover, calls::compare_replica>(
       [&ctx](const incoming& from, const auto& request) { return serve(ctx, from, request); });
 }
 

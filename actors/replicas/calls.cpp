@@ -21,3 +21,5 @@ MUSTER_MESSAGE(replicas::calls::confirm_replicas, ConfirmReplicas, (replicas, Re
 MUSTER_MESSAGE(replicas::calls::confirm_replicas::reply, ConfirmedReplicas, (accepted, Accepted),
                (clock_ms, ClockMs))
 MUSTER_MESSAGE(replicas::calls::prepare_failover, PrepareFailover, (of, Of))
+MUSTER_MESSAGE(replicas::calls::compare_replica, CompareReplica, (of, Of), (generation, Generation),
+               (tree, Tree), (number, Number), (age_ms, AgeMs))

@@ -1,7 +1,7 @@
 #pragma once
 #include "actors/rpc/call.hpp"
 
-/// The calls that an owner or the leader sends to a replica member.
+/// The calls between a replica member and an instance's owner or the leader.
 namespace muster::replicas::calls {
 
 /// Makes the member get the base image of an instance that is going to arrive.
@@ -82,6 +82,15 @@ struct open_replica {
   rpc::object_ref of{};
   std::uint64_t number = 0;
   std::uint64_t generation = 0;  ///< of the instance, as the caller knows it; 0 from older releases
+};
+/// For the owner: compares the caller's replica with the instance's files. Fails unless these files
+/// contain the replica's sync.
+struct compare_replica {
+  rpc::object_ref of{};
+  std::uint64_t generation = 0;
+  std::string tree{};
+  std::uint64_t number = 0;
+  std::uint64_t age_ms = 0;
 };
 
 }  // namespace muster::replicas::calls

@@ -116,7 +116,10 @@ result<sent_sync> send_to_mirror(const context& ctx, const caller& by, const rep
   }
   const auto held = to.has.whole ? to.has.whole->number : 0;
   auto note = r.next;
-  note.number = std::max(note.number, held + 1);
+  const auto number = number_next_sync(
+      ctx, r, to.has.whole && to.has.whole->of.generation == r.next.of.generation ? held : 0);
+  MUSTER_TRY(number);
+  note.number = *number;
   note.is_ahead = r.purpose == move_sync_phase::presync && !to.has.whole &&
                   std::count(r.row.holders.begin(), r.row.holders.end(), to.who.id()) == 0;
   sync_source source{box::send_changes{r.store, r.directory, list, text_of(note),

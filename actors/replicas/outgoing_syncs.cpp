@@ -4,12 +4,12 @@
 #include "actors/host/process/box_client.hpp"
 #include "actors/replicas/base_images.hpp"
 #include "actors/replicas/idle_instances.hpp"
+#include "actors/replicas/replica_checks.hpp"
 #include "actors/replicas/replica_tracker.hpp"
 #include "actors/replicas/sync_strategies.hpp"
 #include "actors/rpc/parallel.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/limits.hpp"
-#include "schemas/basic/wall_clock.hpp"
 #include "schemas/features.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
@@ -80,7 +80,6 @@ result<replication_source> inspect_files(const context& ctx, const acting_member
     return fail(errc::refused,
                 "the instance's files are not in a btrfs subvolume of their own: move the instance "
                 "to another pool, and back");
-  r.next.number = wall_ms();
   r.shared = ctx.replicas().store_of(r.row.head.id);
   return r;
 }
@@ -137,6 +136,8 @@ private:
       return fail(errc::unavailable, "\"" + to_.name + "\" is offline");
     auto there = query_replica_member(ctx_, r_, to_, 0);
     MUSTER_TRY(there);
+    MUSTER_TRY(compare_replica(ctx_, r_.row, to_.id(), there->whole));
+    MUSTER_TRY(check_in_position(position_access_of(ctx_), key_of(r_.row)));
     MUSTER_TRY(send_base_image(*there));
     sync_target first{to_, *there, r_.is_full};
     auto sent = attempt(first);

@@ -4,12 +4,14 @@
 #include "actors/instances/recovery/recovery_lock.hpp"
 #include "actors/pools/volumes/volume_files.hpp"
 #include "actors/replicas/base_images.hpp"
+#include "actors/replicas/inherited_replicas.hpp"
 #include "actors/replicas/replica_tracker.hpp"
 #include "actors/replicas/sync_space.hpp"
 #include "actors/replicas/volume_replicas.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/replica_policy.hpp"
 #include "storage/data_layout.hpp"
@@ -18,6 +20,7 @@
 #include "storage/driver_volumes/volumes.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/instances/confirmations.hpp"
+#include "storage/instances/replica_records.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/instances/stream_plan.hpp"
 #include "storage/instances/trash.hpp"
@@ -115,6 +118,15 @@ void unpack_base_image(const context& ctx, const state_view& s, const instance& 
                            ": " + there.error().detail);
 }
 
+/// Stores what a promotion needs beside the replica's files.
+void prepare_for_promotion(const context& ctx, const state_view& s, const instance& i,
+                           const found_store& store) {
+  if (supports(s, feature::surviving_disks))
+    ignore_error(instances::store_replica_records(s, i, store.dir),
+                 "the next maintenance tries again, and a full disk has its own problem");
+  unpack_base_image(ctx, s, i, store.pool);
+}
+
 std::uint64_t wall_ms_at(clock::time_point when) {
   const auto now = wall_ms();
   return now -
@@ -177,7 +189,10 @@ calls::replica_description describe_replica(const context& ctx, object_id id, st
   const auto sync = store ? instances::load_sync_manifest(store->dir, instances::manifest_name)
                           : result<instances::sync_manifest>(fail(errc::not_found, ""));
   const auto parts = store ? instances::complete_parts(store->dir) : string_map{};
-  if (sync && (!sync->mark.empty() || parts.contains(instance_part(*sync)))) {
+  // Ids repeat in another cluster, and after the records were set back.
+  const auto rows = ctx.server().local_view()->referring<instance>(by_id(table::instance, id));
+  const bool is_of_another = sync && !rows.empty() && rows.front().uuid != sync->instance;
+  if (sync && !is_of_another && (!sync->mark.empty() || parts.contains(instance_part(*sync)))) {
     if (still == sync->number) confirm_replica(ctx, id, store->dir, *sync, as_of);
     const auto last = ctx.replicas().confirmed(id, {sync->of.generation, sync->number});
     const auto at_ms = last ? wall_ms_at(last->as_of) : confirmed_at_ms(store->dir, *sync);
@@ -253,7 +268,7 @@ status receive_replica_sync(const context& ctx, const instance& i, const std::st
   if (taken && !is_mirror) ctx.replica_space().count_deleted_snapshot(*store);
   const auto self = ctx.server().self();
   if (taken && is_replica_member(i, self) && std::ranges::count(i.seeded, self) == 0)
-    unpack_base_image(ctx, *ctx.server().local_view(), i, pool);
+    prepare_for_promotion(ctx, *ctx.server().local_view(), i, {pool, *store});
   return taken;
 }
 
@@ -377,6 +392,7 @@ void drop_stale_qgroups(const context& ctx, const std::string& pool, const std::
 }  // namespace
 
 void maintain_replicas(const context& ctx) {
+  claim_inherited_replicas(ctx);
   const auto& data_dir = ctx.server().data_dir();
   for (const auto& pool : storage::own_pools(data_dir)) {
     std::error_code none;
@@ -389,12 +405,14 @@ void maintain_replicas(const context& ctx) {
       if (is_needed(ctx, *me->view, id, me->self, entry.path())) {
         const auto rows = me->view->referring<instance>(by_id(table::instance, id));
         if (is_replica_member(rows.front(), me->self))
-          unpack_base_image(ctx, *me->view, rows.front(), pool);
+          prepare_for_promotion(ctx, *me->view, rows.front(), {pool, entry.path()});
         continue;
       }
       // Check again after a linearizable read, because the local records may be stale.
       const auto now = ctx.server().wait_readable() ? ctx.server().acting() : std::nullopt;
-      if (!now || is_needed(ctx, *now->view, id, now->self, entry.path())) continue;
+      if (!now || is_needed(ctx, *now->view, id, now->self, entry.path()) ||
+          !check_replica_is_obsolete(ctx, *now->view, id, entry.path()))
+        continue;
       auto saved = save_volumes(ctx, *now->view, id, entry.path());
       if (saved) saved = keep_detached_volumes(ctx, *now->view, entry.path(), {});
       if (!saved) {

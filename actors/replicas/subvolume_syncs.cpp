@@ -3,7 +3,6 @@
 #include "actors/replicas/idle_instances.hpp"
 #include "actors/replicas/sync_space.hpp"
 #include "actors/replicas/sync_strategies.hpp"
-#include "schemas/basic/wall_clock.hpp"
 #include "storage/disk/disk_job.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/driver_volumes/volumes.hpp"
@@ -11,6 +10,7 @@
 #include "storage/instances/btrfs_stream.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/instances/stream_plan.hpp"
+#include "storage/instances/sync_history_files.hpp"
 #include "storage/subvolumes/readonly_snapshot.hpp"
 #include "storage/write_error_watch.hpp"
 
@@ -63,15 +63,22 @@ bool reuse_last_capture(const context& ctx, replication_source& r) {
   return true;
 }
 
-/// Returns the next sync number. Numbers rise even if the clock goes back.
-std::uint64_t next_number(const replication_source& r, const described_replica& there) {
-  auto next = wall_ms();
+/// Gives the sync its number, and records the number in the history of the instance's files.
+status assign_number(const context& ctx, replication_source& r, const described_replica& there) {
+  std::uint64_t highest = 0;
   if (there.whole && there.whole->of.generation == r.next.of.generation)
-    next = std::max(next, there.whole->number + 1);
+    highest = there.whole->number;
   for (const auto& name : instances::parts_in(r.store))
     if (const auto n = instances::number_of_part(name); n && n->generation == r.next.of.generation)
-      next = std::max(next, n->number + 1);
-  return next;
+      highest = std::max(highest, n->number);
+  const auto number = number_next_sync(ctx, r, highest);
+  MUSTER_TRY(number);
+  r.next.number = *number;
+  const auto recorded = instances::record_sync_number(
+      r.directory, r.store, *number,
+      storage::volume_pool_at(r.store) ? instances::sync_durability::now
+                                       : instances::sync_durability::with_snapshot);
+  return r.purpose == move_sync_phase::replicas ? recorded : ok();  // see `number_next_sync`
 }
 
 /// Changes the sync snapshots in a btrfs pool, with their directory locked.
@@ -125,7 +132,7 @@ status capture_state(const context& ctx, replication_source& r, const described_
   else if (pauses)
     flush_btrfs_pool(ctx, r.pool, true);
   r.idle.reset();
-  r.next.number = next_number(r, there);
+  MUSTER_TRY(assign_number(ctx, r, there));
   r.as_of = clock::now();
   if (auto kept = take_snapshots(r, pauses); !kept) {
     instances::resume_after_interrupted_sync(r.directory);

@@ -29,8 +29,9 @@ failure first_sync_does_not_fit(const std::string& data_dir, const std::string& 
   text += ". Free some space there";
   for (const auto& kept : instances::kept_after_failover(data_dir))
     if (storage::is_same_disk(store, kept))
-      return fail(errc::unavailable, text + ", or delete the files kept after a failover in " +
-                                         kept + " if `muster undelete` is not needed for them");
+      return fail(errc::unavailable, text + ". The files kept after a failover in " + kept +
+                                         " take some of it: restore them with `muster undelete`, "
+                                         "and delete the instance if you do not need it");
   return fail(errc::unavailable, text);
 }
 

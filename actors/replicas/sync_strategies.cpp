@@ -3,7 +3,10 @@
 #include "actors/host/process/box_client.hpp"
 #include "actors/replicas/piped_thread.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "schemas/features.hpp"
 #include "storage/instances/replica_store.hpp"
+#include "storage/instances/sync_history_files.hpp"
 #include "storage/threads/shared_map.hpp"
 
 #include <algorithm>
@@ -69,6 +72,16 @@ rpc::transfer_kind_now transfer_kind_of(const context& ctx, const replication_so
     return ctx.replicas().has_waiting_move(of, to) ? rpc::transfer_kind::move
                                                    : rpc::transfer_kind::sync;
   };
+}
+
+result<std::uint64_t> number_next_sync(const context& ctx, const replication_source& r,
+                                       std::uint64_t above) {
+  const auto by_clock = std::max(wall_ms(), above + 1);
+  if (!supports(*ctx.server().local_view(), feature::surviving_disks)) return by_clock;
+  auto counted = instances::next_sync_number(r.directory, r.row.head.id, r.next.of, above);
+  // A full disk must not prevent a move, after which these files need no history.
+  if (!counted && r.purpose != move_sync_phase::replicas) return by_clock;
+  return counted;
 }
 
 status claim_store_of(const context& ctx, const replication_source& r) {

@@ -64,6 +64,9 @@ extern const sync_strategy mirror_syncs;
 /// move of its instance to the same member is waiting for the sync.
 rpc::transfer_kind_now transfer_kind_of(const context& ctx, const replication_source& r,
                                         member_id to);
+/// Returns the number of the next sync, which exceeds `above` even if the clock goes back.
+result<std::uint64_t> number_next_sync(const context& ctx, const replication_source& r,
+                                       std::uint64_t above);
 status claim_store_of(const context& ctx, const replication_source& r);
 /// Asks a replica member to describe its replica.
 /// @param still if not 0, also tells the member that the sync with this number still matched the

@@ -1,10 +1,12 @@
 #include "actors/replicas/volume_replicas.hpp"
 
 #include "actors/host/process/box_client.hpp"
+#include "actors/replicas/inherited_replicas.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/features.hpp"
 #include "schemas/row_scopes.hpp"
 #include "schemas/volume_replicas.hpp"
+#include "storage/instances/replica_records.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/pool_mark.hpp"
@@ -152,6 +154,9 @@ void maintain_volume_replicas(const context& ctx) {
   if (!me) return;
   const auto found = find_volume_copies(ctx.server().data_dir(), me->cluster);
   for (const auto& [id, copies] : found) {
+    if (const auto v = copies.front().is_kept ? volume_with_id(*me->view, id) : std::nullopt)
+      ignore_error(instances::store_replica_records(*me->view, *v, copies.front().store),
+                   "the next maintenance tries again, and a full disk has its own problem");
     const auto has_work = [&](const volume_copy& copy) {
       return step_for(*me->view, me->self, id, copies, copy) != copy_step::none;
     };
@@ -171,6 +176,7 @@ status promote_volume_replica(const context& ctx, const caller& by, const row_ke
   const auto& s = *read->state;
   const auto v = s.row<volume>(of.project, of.id);
   if (!v) return fail(errc::not_found, "Storage volume not found");
+  claim_inherited_replicas(ctx);
   const auto find_newest = [&]() -> result<volume_copy> {
     const auto cluster_uuid = s.only<cluster>().value_or(cluster{}).uuid;
     const auto copies = find_volume_copies(ctx.server().data_dir(), cluster_uuid)[of.id.value];

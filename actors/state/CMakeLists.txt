@@ -7,7 +7,8 @@ muster_core(muster_state_core
           commands/failover.cpp commands/ownership.cpp references/kept_instances.cpp references/reference_table.cpp commands/shared_owners.cpp
           networks/uplinks.cpp networks/uplink_checks.cpp networks/peers.cpp device_pool.cpp device_claims.cpp
           restrictions/grants.cpp commands/notifications.cpp commands/bookkeeping.cpp commands/drills.cpp commands/protection.cpp cluster/maintenance.cpp live_pool_moves.cpp
-          commands/volume_replicas.cpp references/volume_replicas.cpp snapshot_volumes.cpp)
+          commands/volume_replicas.cpp references/volume_replicas.cpp snapshot_volumes.cpp
+          commands/file_positions.cpp cluster/pending_failovers.cpp commands/adopted_replicas.cpp)
 
 muster_library(muster_state SOURCES applier.cpp flusher.cpp
   LINKS muster_state_core muster_raft muster_storage CAF::core)

@@ -52,6 +52,10 @@ outcome handle(transaction& tx, const requestor& who, const store_progress& b);
 outcome handle(transaction& tx, const requestor& who, const announce_problem& b);
 outcome handle(transaction& tx, const requestor& who, const note_volume_replica& b);
 outcome handle(transaction& tx, const requestor& who, const promote_volume& b);
+outcome handle(transaction& tx, const requestor& who, const record_position& b);
+outcome handle(transaction& tx, const requestor& who, const note_newer_replica& b);
+outcome handle(transaction& tx, const requestor& who, const accept_files& b);
+outcome handle(transaction& tx, const requestor& who, const adopt_replica& b);
 
 enum class device_source : std::uint8_t;
 /// Handles `create_object`.

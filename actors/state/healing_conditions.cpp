@@ -22,6 +22,13 @@ bool may_be_healed(const state_view& s, const instance& i) {
   return is_fencing_confirmed(i) && wants_healing(s, i);
 }
 
+std::uint64_t longest_lease_ms(const member& m) {
+  constexpr std::uint64_t most_ms = (std::uint64_t{1} << 31) * 1000;
+  const auto lease = units::number(value_in(m.own_config, lease_key), most_ms);
+  const auto watchdog = units::number(value_in(m.own_config, watchdog_key), most_ms);
+  return lease ? *lease + watchdog.value_or(0) : 0;
+}
+
 bool is_failover_suspended(const state_view& s) {
   return units::is_true(
       value_in(s.only<server_config>().value_or(server_config{}).config, suspended_key));

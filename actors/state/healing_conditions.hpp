@@ -27,6 +27,10 @@ bool is_fencing_confirmed(const instance& i);
 /// confirmed fencing.
 bool may_be_healed(const state_view& s, const instance& i);
 
+/// Returns how long the member may go on running its protected instances without a quorum, in ms;
+/// 0 if it holds no lease.
+std::uint64_t longest_lease_ms(const member& m);
+
 /// Returns whether an operator has suspended fencing and failover.
 bool is_failover_suspended(const state_view& s);
 

@@ -3,6 +3,7 @@
 #include "actors/node/join_token.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 
@@ -220,7 +221,7 @@ std::vector<volume> volumes_of_origin(const state_view& s, const std::string& or
       home_of(s, {s.find(table::project, {}, in).value_or(object_id{}).value}, "storage.volumes");
   std::vector<volume> found;
   for (auto& v : s.all<volume>()) {
-    if (v.head.created_ms != creation_of_origin(origin)) continue;
+    if (v.head.created_ms != creation_of_origin(origin) || has_lost_files(s, v)) continue;
     const bool is_itself = volume_origin(v) == origin;
     if (is_itself && v.head.project == home) return {v};
     if (is_itself)

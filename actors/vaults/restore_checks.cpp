@@ -6,6 +6,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/disk_sources.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/spread.hpp"
 #include "storage/data_layout.hpp"
@@ -67,15 +68,14 @@ status check_no_surviving_files(const context& ctx, const state_view& s, const v
   });
   const bool is_root = survivor != all.end();
   const project_id in{s.find(table::project, {}, saved.in.name).value_or(object_id{}).value};
-  // Advice to restore lost volumes first, because "incus admin recover" does not recover an
-  // instance whose volumes are missing.
+  // Advice to restore lost volumes first, because the instance does not start without them.
   std::string first;
   for (const auto& v : saved.volumes) {
     const auto found = find_volume(v);
     if (survivor == all.end() && !ignores_volumes) survivor = found;
-    if (is_root && found == all.end() &&
-        !state::find_volume(s, home_of(s, in, "storage.volumes"), v.pool, ctx.server().self(),
-                            v.row.name))
+    const auto recorded = state::find_volume(s, home_of(s, in, "storage.volumes"), v.pool,
+                                             ctx.server().self(), v.row.name);
+    if (is_root && found == all.end() && (!recorded || has_lost_files(s, *recorded)))
       first += "Its volume " + v.row.name + " is lost; \"muster vault restore " + from.name + " " +
                v.pool + "/" + v.row.name + " --project " + saved.in.name +
                "\" restores its older state first. ";

@@ -17,6 +17,7 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/disk_sources.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
@@ -318,9 +319,11 @@ private:
     return row;
   }
 
+  /// Ignores the record of a lost volume, which the restored volume replaces.
   [[nodiscard]] std::optional<volume> volume_with_same_name(const volume& row) const {
-    return state::find_volume(trial_, row.head.project, state::pool_name(trial_, row), row.owner,
-                              row.name);
+    auto there = state::find_volume(trial_, row.head.project, state::pool_name(trial_, row),
+                                    row.owner, row.name);
+    return there && !has_lost_files(trial_, *there) ? there : std::nullopt;
   }
 
   status add_volume(const saved_volume& v, volume row) {
@@ -329,6 +332,9 @@ private:
     plan_.volumes.push_back({v, row, pool});
     plan_.actions.push_back("restore volume " + pool + "/" + row.name);
     needed_[pool] += v.bytes;
+    if (const auto lost = state::find_volume(trial_, row.head.project, pool, row.owner, row.name);
+        lost && has_lost_files(trial_, *lost))
+      trial_.erase(key_of(*lost));
     return dry_run_create("volume " + in_quotes(row.name), row);
   }
 

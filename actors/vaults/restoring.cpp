@@ -1,5 +1,6 @@
 #include "actors/vaults/restoring.hpp"
 
+#include "actors/state/volumes.hpp"
 #include "actors/vaults/backup_origins.hpp"
 #include "actors/vaults/restore_plan.hpp"
 #include "actors/workflows/instances/creation.hpp"
@@ -7,6 +8,7 @@
 #include "actors/workflows/staging_directory.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/basic/fault_point.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
@@ -204,6 +206,11 @@ private:
   status make_volumes() {
     for (auto& one : staged_) {
       one.row.head.project = home_of(*current_view(), home_, "storage.volumes");
+      const auto s = current_view();
+      if (const auto lost = state::find_volume(*s, one.row.head.project, one.place.pool,
+                                               one.row.owner, one.row.name);
+          lost && has_lost_files(*s, *lost))
+        MUSTER_TRY(ctx_.submit(by_, erase_object{key_of(*lost), lost->head.modified}));
       one.is_submitted = true;
       if (auto made = create_volume_from_files(ctx_, by_, one.row, {},
                                                [](const auto&, const auto&) { return ok(); });

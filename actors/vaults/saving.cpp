@@ -15,6 +15,7 @@
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/volume_replicas.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -295,6 +296,9 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
   if (const auto kept = i ? std::nullopt : s.row<volume>(what.project, what.id);
       kept && awaits_promotion(s, *kept))
     return needs_promotion(s, *kept);
+  // A backup of files that were set back would push the backups of the newer state out.
+  if (const auto row = s.get(what))
+    MUSTER_TRY(i ? check_nothing_held(s, *i) : check_not_held(s, *row));
   if (!i && it->owner != ctx.server().self())
     return fail(errc::changed,
                 "the instance or volume was moved to another member during the backup");

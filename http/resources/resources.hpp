@@ -33,6 +33,7 @@ void add_protection_routes(router& routes, api& a);
 void add_maintenance_routes(router& routes, api& a);
 void add_rebuild_routes(router& routes, api& a);
 void add_recovery_routes(router& routes, api& a);
+void add_accept_files_route(router& routes, api& a);
 void add_undelete_routes(router& routes, api& a);
 void add_evacuation_routes(router& routes, api& a);
 void add_scriptlet_routes(router& routes, api& a);

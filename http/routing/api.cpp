@@ -3,6 +3,7 @@
 #include "actors/events/event_hub.hpp"
 #include "actors/link/tls/https_client.hpp"
 #include "actors/node/node.hpp"
+#include "actors/node/removal/former_members.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/rpc/forwarding.hpp"
 #include "actors/state/lifecycle.hpp"
@@ -323,6 +324,16 @@ bool asks_for_member_report(const request& r) { return r.path == "/internal/call
 
 }  // namespace
 
+std::optional<response> api::answer_former_member(const request& r, member_id id) const {
+  node::note_former_contact(node_, id);
+  if (r.header(node::elsewhere_header).empty() || node_.barred()) return std::nullopt;
+  response out;
+  out.content_type = "text/plain";
+  out.headers[node::elsewhere_header] = "1";
+  out.body = node::instances_elsewhere(*node_.local_view(), id);
+  return out;
+}
+
 /// What a server hears that was taken out of the cluster and says which member it was.
 std::optional<response> api::told_removed(const request& r) const {
   const auto id = r.header("x-muster-member");
@@ -330,6 +341,7 @@ std::optional<response> api::told_removed(const request& r) const {
     return std::nullopt;
   const auto notice = node_.notice_for(r.peer.fingerprint, {std::stoull(id)});
   if (!notice) return std::nullopt;
+  if (auto answer = answer_former_member(r, {std::stoull(id)})) return answer;
   response out;
   out.status = 410;
   out.content_type = "text/plain";

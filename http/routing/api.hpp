@@ -222,6 +222,9 @@ public:
   /// The member to pass a request about this instance on to, or nothing if it lives here.
   std::optional<response> passed_to_owner(const request& r, const state_view& s,
                                           const instance& row);
+  /// Reports the contact of a server that was removed or left out of a recovery. Returns an answer
+  /// if the server asks which instances run elsewhere.
+  [[nodiscard]] std::optional<response> answer_former_member(const request& r, member_id id) const;
   /// Members that can be reached now.
   [[nodiscard]] std::set<member_id> online() const { return work().online(); }
   [[nodiscard]] std::optional<member> local_member(member_id id) const;
@@ -333,8 +336,11 @@ namespace render {
 /// @param with_secrets for whoever began it.
 std::string operation(const node::operation& o, bool with_secrets = false);
 /// A token as an operation; its metadata, with the secret, is private.
-node::operation operation_of(const token& t, const std::string& secret);
-std::string token_operation(const token& t, const std::string& secret);
+node::operation operation_of(const token& t, const std::string& secret,
+                             const std::vector<std::string>& only_copies = {});
+/// @param only_copies the data that exist only on the member that the token replaces
+std::string token_operation(const token& t, const std::string& secret,
+                            const std::vector<std::string>& only_copies = {});
 std::string member(api& a, const state_view& s, const muster::member& m);
 std::string project(const state_view& s, const muster::project& p);
 std::string warning(const state_view& s, const muster::warning& x);

@@ -395,6 +395,7 @@ constexpr std::array of_members{
     endpoint{"GET", "/internal/overview/own", open_to::members, admin},
     endpoint{"POST", "/internal/recover/validate", open_to::members, admin},
     endpoint{"POST", "/internal/recover/import", open_to::members, admin},
+    endpoint{"POST", "/internal/recover/accept", open_to::members, admin},
     endpoint{"GET", "/internal/deleted", open_to::members, admin},
     endpoint{"POST", "/internal/deleted", open_to::members, admin},
     endpoint{"POST", "/internal/departures/{id}", open_to::members, admin},

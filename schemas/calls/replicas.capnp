@@ -19,3 +19,4 @@ struct UnchangedReplica { of @0 :UInt64; generation @1 :UInt64; number @2 :UInt6
 struct ConfirmReplicas { replicas @0 :List(UnchangedReplica); age @1 :DataAge; }
 struct ConfirmedReplicas { accepted @0 :List(UInt64); clockMs @1 :UInt64; }
 struct PrepareFailover { of @0 :Rpc.ObjectRef; }
+struct CompareReplica { of @0 :Rpc.ObjectRef; generation @1 :UInt64; tree @2 :Text; number @3 :UInt64; ageMs @4 :UInt64; }

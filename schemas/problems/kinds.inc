@@ -21,9 +21,14 @@ KIND(member_down, "Offline cluster member", "Cluster member is down",
      "systemctl status muster; muster doctor")
 KIND(member_left_out, "Cluster member was left out of a recovery", "",
      degrades, surveyed, 0, part,
-     "muster refuses the server, and does not fail its instances over.",
+     "muster refuses the server. Its protected instances fail over once it is known to be off.",
      "Do not just start {member}: with other lost servers, it could form a second cluster. Stop "
      "musterd there, and reset the server",
+     "muster reset --yes --stop-containers")
+KIND(former_member_alive, "Server that was given up is running", "",
+     degrades, lasting, 0, independent,
+     "muster refuses the server, and tells it to stop the instances that run elsewhere now.",
+     "Stop musterd on that server, and reset the server",
      "muster reset --yes --stop-containers")
 KIND(member_catching_up, "Cluster member does not catch up", "",
      degrades, surveyed, 120, independent,
@@ -219,6 +224,35 @@ KIND(failover_drill_failed, "Failover drill failed", "",
      "Nothing: the instance itself was not touched.",
      "Remove the cause, and repeat the drill",
      "muster drill {name}{project}")
+
+SECTION("Rollbacks and lost disks")
+KIND(files_set_back, "Files and their record differ after a rollback", "",
+     degrades, lasting, 0, independent,
+     "muster keeps all files, and neither starts nor changes the instance or storage volume.",
+     "Put the right disk back. To continue from the files that {member} has now, run",
+     "muster accept-files {name}{project}")
+KIND(replica_is_newer, "Replica has writes that its instance lacks", "",
+     degrades, lasting, 0, independent,
+     "muster keeps the replica. It neither syncs nor starts the instance.",
+     "To give up the replica's writes, run muster accept-files {name}{project}. To continue from "
+     "the replica, stop the instance and run",
+     "muster replica promote {name}{project}")
+KIND(rolled_back, "Instance or storage volume continued after a rollback", "",
+     degrades, event, 0, independent,
+     "muster has continued from the newest files that it could reach.",
+     "Check whether data or settings are missing, and then clear the warning",
+     "incus warning acknowledge {uuid}")
+KIND(files_missing, "Files of an instance or storage volume are gone", "",
+     degrades, lasting, 0, independent,
+     "muster keeps the record, and starts no instance without its files.",
+     "Promote a replica, restore a backup, or delete the record. If a server still has the files, "
+     "run there",
+     "incus admin recover")
+KIND(files_unlisted, "Cluster member has files without a record", "",
+     advisory, lasting, 0, independent,
+     "muster keeps the files, and does not use them.",
+     "To see and recover the instances, volumes and replicas, run on {member}",
+     "incus admin recover")
 
 SECTION("Instances and applications")
 KIND(start_failed, "Failed to autostart instance", "",

@@ -91,6 +91,15 @@ bool is_own_store(const std::string& data_dir, const std::string& store,
          (cluster.empty() || ownership_file_has(*text, "cluster", cluster));
 }
 
+status disclaim_store(const std::string& store) {
+  auto text = storage::read_file(store + ownership_file_name);
+  MUSTER_TRY(text);
+  constexpr std::string_view key = "\nlife: ";
+  if (const auto at = text->find(key); at != std::string::npos)
+    text->insert(at + key.size(), "before-");
+  return storage::write_file_durably(store + ownership_file_name, *text);
+}
+
 status empty_replicas(const std::string& data_dir, const std::string& directory) {
   std::error_code failed;
   std::vector<std::string> own;

@@ -50,6 +50,8 @@ status claim_store(const std::string& data_dir, const std::string& store,
 /// @param cluster the cluster that the directory must belong to; if empty, any cluster is accepted
 bool is_own_store(const std::string& data_dir, const std::string& store,
                   const std::string& cluster = {});
+/// Makes `is_own_store` false, so that the replica is never deleted automatically.
+status disclaim_store(const std::string& store);
 /// Permanently deletes the replica stores in `directory` that this server has created.
 /// @errors errc::refused: the directory contains other stores
 status empty_replicas(const std::string& data_dir, const std::string& directory);

@@ -11,6 +11,9 @@
 /// that copies, moves or replicates trees also works for VMs.
 namespace muster::instances::vms {
 
+/// The first argument of the helper process that monitors a VM.
+constexpr const char* monitor_word = "machine-monitor";
+
 /// The file name of the root disk among a VM's files.
 constexpr const char* root_name = "/root.img";
 /// The file among a VM's files in which swtpm keeps the TPM's permanent state.

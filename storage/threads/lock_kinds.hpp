@@ -51,6 +51,8 @@
   K(volume_backup_links,    "another update of the links to volume backups")                    \
   K(staging,                "another change of the staging directories")                        \
   K(name_links,             "another update of the links to instances")                         \
+  K(file_position,          "another comparison of the files with their record")                \
+  K(sync_history,           "another change of the instance's sync history")                    \
   K(record_file,            "another write of the record file")                                 \
   K(output_log,             "another access to the application's log")                          \
   K(confirmation,           "another write of the replica's confirmation")                      \

@@ -124,17 +124,31 @@ std::vector<object> samples() {
                                         "f",
                                         {4},
                                         {{5}}});
-  all.emplace_back(network_peer{head, {3}, "p", "d", {}, "shop", "lan", {table::network, {1}, {2}}});
+  all.emplace_back(
+      network_peer{head, {3}, "p", "d", {}, "shop", "lan", {table::network, {1}, {2}}});
   all.emplace_back(device_report{head, {{"usb", "1-2", "v", "p", "s", "n", "g", "h"}}});
   all.emplace_back(access_grant{head, "user:a", {{{3}, access_role::user}}});
   all.emplace_back(oidc_provider{head, "i", "a", "t", "r", {"k"}});
   all.emplace_back(acme_state{head, "c", "k", "i", {{"a", "b"}}, true, {{"t", "r"}}, "s", 4, 5});
   all.emplace_back(open_problem{head, "n", "s", {2}, {{3}}});
   all.emplace_back(delivery_cursor{head, "n", 7});
-  all.emplace_back(drill_result{head, drill_kind::restore, drill_outcome::failed, {2}, "r", {"m"}, 3, 4, 5});
-  all.emplace_back(maintenance_plan{head, "u", {"c"}, {"r"}, true, 9, maintenance_state::paused, {{2}},
-                                    {{3}, maintenance_step::reboot, 1, true, "b", {{4}}}, {{5}}, "m", "o"});
+  all.emplace_back(
+      drill_result{head, drill_kind::restore, drill_outcome::failed, {2}, "r", {"m"}, 3, 4, 5});
+  all.emplace_back(maintenance_plan{head,
+                                    "u",
+                                    {"c"},
+                                    {"r"},
+                                    true,
+                                    9,
+                                    maintenance_state::paused,
+                                    {{2}},
+                                    {{3}, maintenance_step::reboot, 1, true, "b", {{4}}},
+                                    {{5}},
+                                    "m",
+                                    "o"});
   all.emplace_back(volume_replica{head, 7, true});
+  all.emplace_back(file_position{head, "1 t", 7, {8}, file_fault::older, {{2}}, true});
+  all.emplace_back(pending_failover{head, 7, true});
   return all;
 }
 
@@ -299,7 +313,17 @@ BOOST_AUTO_TEST_CASE(commands_come_back) {
       {{{1}, {2}, 3}, {}, {}, store_progress{acme_state{}}},
       {{{1}, {2}, 3}, {}, {}, announce_problem{open_problem{}, "t"}},
       {{{1}, {2}, 3}, {}, {}, note_volume_replica{{4}, {5}, 6, true}},
-      {{{1}, {2}, 3}, {}, {}, promote_volume{{table::volume, {1}, {2}}, {3}, {4}, {5}, {{"a", "b"}}}},
+      {{{1}, {2}, 3},
+       {},
+       {},
+       promote_volume{{table::volume, {1}, {2}}, {3}, {4}, {5}, {{"a", "b"}}}},
+      {{{1}, {2}, 3},
+       {},
+       {},
+       record_position{{table::volume, {1}, {2}}, "l", 3, {4}, file_fault::newer, "m", true}},
+      {{{1}, {2}, 3}, {}, {}, note_newer_replica{{table::instance, {1}, {2}}, "l", {3}, true, "m"}},
+      {{{1}, {2}, 3}, {}, {}, accept_files{volume{}, {4}, {volume_snapshot{}}, 5}},
+      {{{1}, {2}, 3}, {}, {}, adopt_replica{instance{}, {4}, {volume{}}, 5}},
   };
   for (const auto& c : others) {
     auto back = codec::decode_command(codec::encode(c));

@@ -38,7 +38,7 @@ BOOST_AUTO_TEST_CASE(each_feature_keeps_its_level) {
        {"volume_owners", "packed_disk_volumes", "copy_destinations", "full_root_copies",
         "peer_address_checks", "problem_records", "volume_replicas", "volume_identities",
         "lasting_replicas", "vault_selections", "confirmed_backups", "default_pool_storage",
-        "atomic_stateful_stops", "event_hubs", "log_repair", "unpacked_images",
+        "atomic_stateful_stops", "event_hubs", "unpacked_images",
         "intact_image_copies", "surviving_disks"}},
   };
   // clang-format on

@@ -17,8 +17,8 @@ struct referring_world : world {
   std::map<table, row_key> targets;
   object_id next_id{500};
 
-  referring_world()
-      : world(cluster_of_one(levels::sixth)), home(a_profile(*this, "").head.project) {
+  explicit referring_world(std::uint32_t level = levels::sixth)
+      : world(cluster_of_one(level)), home(a_profile(*this, "").head.project) {
     for (const char* name : {"n2", "n3"}) join(name, name, {});
     targets[table::member] = {table::member, {}, {2}};
     image base;
@@ -101,6 +101,8 @@ struct referring_world : world {
     }
     if (name == "volume_replica.member")
       return put(volume_replica{head_in({put_volume({1}).id.value}, {n2.value})});
+    if (name == "position.newer_replicas")
+      return put(file_position{.head = head_in({}, {77}), .newer_replicas = {n2}});
     if (name == "backup.stored_on" || name == "backup.instance")
       return put(backup{child_head(), home, "b", "u", 0, false, n2});
     if (name == "snapshot.volume")
@@ -200,12 +202,14 @@ BOOST_AUTO_TEST_CASE(deletion_of_a_referenced_object_follows_the_rule_in_the_ref
 BOOST_AUTO_TEST_CASE(no_reference_to_a_member_survives_its_replacement_or_forced_removal) {
   for (const auto& reference : state::declared_references()) BOOST_TEST_CONTEXT(reference.name) {
       if (reference.to != table::member) continue;
-      referring_world replaced;
+      referring_world replaced(levels::seventh);
       const auto from = replaced.refer(reference.name);
       const auto before = *replaced.state.get(replaced.targets.at(table::member));
       auto removed = replaced;
       replaced.join("n2", "new", {2});
-      check_reaction(replaced, reference, reference.on_replacement, from, before,
+      auto now = from;
+      if (reference.from == table::volume_replica) now.id = {4};  // the member is part of the key
+      check_reaction(replaced, reference, reference.on_replacement, now, before,
                      replaced.state.get({table::member, {}, {4}}), true);
       const auto forced =
           reference.on_removal == reaction::refuse ? reaction::erase : reference.on_removal;

@@ -21,7 +21,7 @@ inline ended end_of(const status& done) { return done ? ended(0) : ended(done.er
   F(doctor) F(init) F(token) F(join) F(adopt) F(access) \
   F(status) F(history) F(events) F(logs) F(page) F(notify) \
   F(protect) F(drill) F(failover) F(app) F(replica) F(explain) F(what_if) F(rebalance) F(scriptlet) \
-  F(vault) F(undelete) F(backup) F(restore) F(recover) F(reset) \
+  F(vault) F(undelete) F(backup) F(restore) F(recover) F(accept_files) F(reset) \
   F(maintain) F(ready) F(shutdown) F(log_level) F(probe) F(support)
 // clang-format on
 #define MUSTER_DECLARE_COMMAND(name) void add_##name(CLI::App& app, ended& how);

@@ -62,6 +62,7 @@ constexpr help_example help_examples[]{
     {recovery_group, "backup /root/records.backup"},
     {recovery_group, "restore /root/records.backup --name n1"},
     {recovery_group, "recover --dry-run"},
+    {recovery_group, "accept-files db"},
     {recovery_group, "reset --yes"},
     {maintenance_group, "maintain --run /usr/local/sbin/update --reboot"},
     {maintenance_group, "maintain show --wait"},

@@ -1,11 +1,18 @@
 #include "actors/host/limits/running.hpp"
 #include "actors/node/member_files.hpp"
 #include "actors/node/removal/reset_files.hpp"
+#include "schemas/only_copies.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
+#include "storage/instances/inventory.hpp"
+#include "storage/instances/trash.hpp"
 #include "tools/commands/commands.hpp"
 #include "tools/offline/offline.hpp"
 
+#include <algorithm>
 #include <iostream>
+#include <linux/magic.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 /// What empties or saves one server.
@@ -19,6 +26,27 @@ struct reset_options {
   bool stop_containers = false;
 };
 
+/// Says what a reset does to the instances, volumes and replicas on this server.
+std::string describe_inventory(const std::string& data_dir) {
+  std::vector<std::string> kept;
+  std::vector<std::string> lost;
+  for (auto& item : instances::take_inventory(data_dir)) {
+    const auto pool = paths::pool(data_dir, item.pool);
+    struct statfs disk{};
+    const bool is_in_memory = ::statfs(pool.c_str(), &disk) == 0 && disk.f_type == TMPFS_MAGIC &&
+                              std::ranges::count(instances::mounts_below(data_dir), pool) != 0;
+    (is_in_memory ? lost : kept).push_back(std::move(item.title));
+  }
+  std::string text;
+  if (!kept.empty())
+    text += "These stay on the disk, and may be the only copies: " + listed_names(kept) +
+            ". After this server has joined again, \"incus admin recover\" offers them.\n";
+  if (!lost.empty())
+    text +=
+        "Warning: these are in tmpfs pools, which a reset empties: " + listed_names(lost) + ".\n";
+  return text;
+}
+
 status reset(const reset_options& with) {
   if (::access(with.data_dir.c_str(), W_OK) != 0)
     return fail(errc::not_found, with.data_dir + " does not exist or is not writable");
@@ -29,6 +57,7 @@ status reset(const reset_options& with) {
     return fail(errc::refused,
                 "containers run from " + with.data_dir + ": " + instances::names_of(running) +
                     ". After a reset they would be unmanaged. Add --stop-containers to stop them");
+  std::cerr << describe_inventory(with.data_dir);
   if (!with.yes)
     return fail(errc::bad_request,
                 "A reset moves the cluster state in " + with.data_dir +

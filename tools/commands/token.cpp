@@ -1,6 +1,7 @@
 #include "actors/node/join_token.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "schemas/only_copies.hpp"
 #include "tools/commands/commands.hpp"
 #include "tools/own_member.hpp"
 
@@ -34,6 +35,10 @@ result<std::string> join_token_for(const std::string& data_dir, const std::strin
   if (!operation) return operation.error();
   auto made = json_object::parse(json_at(*operation, "metadata").value_or("{}"));
   if (!made) return made.error();
+  if (const auto names = made->list("onlyCopies"); names && !names->empty())
+    std::cerr << "Warning: " << name << " has the only copy of: " << listed_names(*names)
+              << ".\nIf the server joins with its disks, \"incus admin recover\" on it offers the "
+                 "instances, volumes and replicas. With an empty disk, they are lost.\n";
   node::join_token t;
   t.server_name = made->text("serverName");
   t.fingerprint = made->text("fingerprint");
@@ -48,7 +53,7 @@ void add_token(CLI::App& app, ended& how) {
   auto* to = app.add_subcommand("token", "Print a join token for a new member");
   to->add_option("NAME", with->name, "Name of the new member")->required();
   to->add_flag("--replace", with->replace,
-               "Replace the existing member of that name, which has lost its disk");
+               "Replace the existing member of that name, with or without its disks");
   add_data_dir(to, with->data_dir);
   add_remote(to);
   to->callback([with, &how] { how = end_of(token(*with)); });

@@ -10,6 +10,7 @@
 #include "actors/reconcile/periodic.hpp"
 #include "actors/reconcile/request.hpp"
 #include "actors/reconcile/witness_view.hpp"
+#include "actors/replicas/replica_checks.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/vaults/vaults_actor.hpp"
 #include "actors/workflows/images/image_upkeep.hpp"
@@ -256,6 +257,9 @@ void daemon::spawn_instances() {
     const bool has_cgroup_v1 = ::access("/sys/fs/cgroup/systemd", F_OK) == 0;
     auto fits = images::check_requirements(row.config, expand(s, row).config, has_cgroup_v1);
     return fits ? fence->admit(s, row) : fits;
+  };
+  k.check_replicas = [this](const instance& row) {
+    return replicas::check_replicas_before_start(*work_, row);
   };
   k.await_nic_rules = [this](const instance& row) { return wait_for_nic_rules(row); };
   k.snapshot_volume = [this](const volume& v, const volume_snapshot& made) {

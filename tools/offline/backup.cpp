@@ -67,6 +67,7 @@ status back_up(const std::string& data_dir, const std::string& file) {
 status restore(const restore_options& with) {
   auto file = storage::backup_file::open(with.file);
   if (!file) return file.error();
+  show_inventory(with.data_dir);
   if (with.is_dry_run) {
     auto whole = check(*file);
     if (whole) show(with.file, file->manifest());

@@ -41,6 +41,8 @@ status remove_raft_node(const std::string& data_dir, const std::string& address,
 /// `musterd activateifneeded`: at boot, where systemd starts the server with its first client, and
 /// there is something to do before one comes.
 status activate_if_needed(const std::string& data_dir);
+/// Prints the instances, volumes and replicas on the disks of this server.
+void show_inventory(const std::string& data_dir);
 /// Whether "yes" is typed.
 bool is_confirmed(const char* question);
 

@@ -3,6 +3,8 @@
 #include "actors/node/recovery/recovery.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "schemas/only_copies.hpp"
+#include "storage/instances/inventory.hpp"
 #include "storage/threads/tasks.hpp"
 #include "tools/offline/offline.hpp"
 
@@ -86,10 +88,17 @@ void show_damage(const offline_view& here) {
 }
 
 constexpr const char* what_is_lost =
-    "Changes that only the other members have are lost. Each of them must be reset, and join "
-    "again.";
+    "Changes to the records that only the other members have are lost. Each of those members must "
+    "be reset and join again, and keeps its instances, volumes and replicas.";
 
 }  // namespace
+
+void show_inventory(const std::string& data_dir) {
+  std::vector<std::string> titles;
+  for (const auto& item : instances::take_inventory(data_dir)) titles.push_back(item.title);
+  if (!titles.empty())
+    std::cout << "These stay on the disks of this server: " << listed_names(titles) << ".\n";
+}
 
 bool is_confirmed(const char* question) {
   std::cout << question << "\nDo you want to proceed? (yes/no): " << std::flush;
@@ -103,6 +112,11 @@ status recover(const recover_options& with) {
   const auto reached = show_members(with.data_dir, *here);
   show_damage(*here);
   if (auto why = node::why_not_recover(*here, reached)) return *why;
+  const auto given_up = node::only_copies_of_dead(with.data_dir, *here, with.dead);
+  MUSTER_TRY(given_up);
+  show_inventory(with.data_dir);
+  if (!given_up->empty())
+    std::cout << "Only the dead members have a copy of: " << listed_names(*given_up) << ".\n";
   const auto next = std::to_string(here->who.epoch_counter + 1);
   if (with.is_dry_run) {
     std::cout << "dry run: this member would become the only voter, in epoch " << next

@@ -82,7 +82,7 @@ status request_action(const replica_options& with, const char* action, const std
 /// The server decides all other cases.
 status check_owner_may_be_down(const replica_options& with, const json_object& verdict) {
   const auto owner = verdict.text("member");
-  if (owner.empty()) return ok();
+  if (owner.empty() || verdict.flag("held")) return ok();
   const auto shown =
       request_object(with.data_dir, "GET", "/1.0/cluster/members/" + http::percent_encode(owner));
   if (!shown || shown->text("message") != "Fully operational") return ok();
@@ -108,7 +108,9 @@ status confirm_promotion(const replica_options& with, const json_object& verdict
             << ".\n";
   if (with.is_confirmed || verdict.text("member").empty()) return ok();
   std::cerr << "Warning: " << one_line(verdict.text("member"))
-            << " must be powered off. If it is only cut off, the instance may run twice.\n";
+            << (verdict.flag("held")
+                    ? " keeps its own files of the instance for a week only: see muster undelete.\n"
+                    : " must be powered off. If it is only cut off, the instance may run twice.\n");
   return ask_for_promotion();
 }
 

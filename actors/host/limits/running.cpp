@@ -34,7 +34,35 @@ void add_marked(std::vector<running_container>& all, const fs::path& containers,
                        vms::has_run_here(entry.path().string())});
 }
 
-/// Started by a version that writes no `run`, or whose helper was killed before it did.
+/// A process that monitors an instance, with the directory that held the instance at its start.
+struct titled_monitor {
+  pid_t pid = 0;
+  fs::path directory;
+  pid_t qemu = 0;
+};
+
+std::optional<titled_monitor> monitor_in(pid_t pid, std::string line) {
+  while (line.ends_with('\0') || line.ends_with(' ')) line.pop_back();
+  if (const auto space = line.rfind(' '); line.starts_with(title) && space > title.size())
+    return titled_monitor{
+        pid, fs::path(line.substr(title.size(), space - title.size())) / line.substr(space + 1)};
+  std::vector<std::string> words;
+  std::istringstream all(line);
+  for (std::string word; words.size() < 4 && std::getline(all, word, '\0');) words.push_back(word);
+  if (words.size() < 4 || words[1] != vms::monitor_word) return std::nullopt;
+  titled_monitor found{pid, words[2]};
+  std::from_chars(words[3].data(), words[3].data() + words[3].size(), found.qemu);
+  return found;
+}
+
+/// A server in a container may have a data directory with the same path.
+bool shares_pid_namespace(pid_t pid) {
+  std::error_code ignored;
+  return fs::equivalent("/proc/self/ns/pid", "/proc/" + std::to_string(pid) + "/ns/pid", ignored);
+}
+
+/// Adds the instances without a file `run`: an earlier version has started them, their helper was
+/// killed before it wrote the file, or their directory was moved or deleted.
 void add_titled(std::vector<running_container>& all, const fs::path& containers) {
   std::error_code ignored;
   for (const auto& entry : fs::directory_iterator("/proc", ignored)) {
@@ -43,17 +71,17 @@ void add_titled(std::vector<running_container>& all, const fs::path& containers)
     std::from_chars(name.data(), name.data() + name.size(), pid);
     if (pid == 0) continue;
     auto read = storage::read_file(entry.path().string() + "/cmdline");  // it may end meanwhile
-    if (!read) continue;
-    auto line = *std::move(read);
-    while (line.ends_with('\0') || line.ends_with(' ')) line.pop_back();
-    const auto space = line.rfind(' ');
-    if (!line.starts_with(title) || space <= title.size()) continue;
-    const auto place = line.substr(title.size(), space - title.size());
+    const auto found = read ? monitor_in(pid, *std::move(read)) : std::nullopt;
     const auto known = [pid](const running_container& r) { return r.monitor.pid == pid; };
-    if (!fs::equivalent(place, containers, ignored) || std::any_of(all.begin(), all.end(), known))
-      continue;
+    if (!found || std::ranges::any_of(all, known) || !shares_pid_namespace(pid)) continue;
+    const auto place = found->directory.parent_path();
+    if (place != containers && !fs::equivalent(place, containers, ignored)) continue;
+    const auto init = found->qemu != 0 ? mark_of(found->qemu) : child_of(pid);
     if (const auto monitor = mark_of(pid))
-      all.push_back({line.substr(space + 1), child_of(pid).value_or(process_mark{}), *monitor});
+      all.push_back({.name = found->directory.filename(),
+                     .init = init.value_or(process_mark{}),
+                     .monitor = *monitor,
+                     .is_machine = found->qemu != 0});
   }
 }
 
@@ -81,6 +109,16 @@ std::vector<running_container> running_in(const std::string& data_dir,
   }
   if (only)
     std::erase_if(all, [&](const auto& r) { return !only->contains(container_of_name(r.name)); });
+  return all;
+}
+
+std::vector<running_container> running_without_files(const std::string& data_dir) {
+  std::vector<running_container> all;
+  add_titled(all, containers_directory(data_dir));
+  std::erase_if(all, [&](const running_container& r) {
+    std::error_code ignored;
+    return fs::exists(fs::symlink_status(containers_directory(data_dir) + "/" + r.name, ignored));
+  });
   return all;
 }
 

@@ -19,6 +19,8 @@ struct running_container {
 /// @param only if set, no other instance's files are read
 std::vector<running_container> running_in(const std::string& data_dir,
                                           const std::set<object_id>* only = nullptr);
+/// Returns the instances that were started from this path, and whose directories are gone from it.
+std::vector<running_container> running_without_files(const std::string& data_dir);
 std::string names_of(const std::vector<running_container>& all);
 /// Asks them to shut down, and kills those that have not in the time that each was given.
 status end_running(const std::string& data_dir, const std::vector<running_container>& all);

@@ -129,18 +129,24 @@ status directory_store::make_directory(const container& c) const {
   return storage::set_keys_for_new_volumes(directory, storage::root_volume_keys(c.config));
 }
 
-/// Ids begin again in each cluster: what another one has left here lies on under another name.
+/// Ids begin again in each cluster, and repeat after the records were set back. The files of
+/// another instance with this id stay under another name.
 status directory_store::set_strangers_aside(const container& c) const {
   const auto directory = container_directory(data_dir_, c.id);
   const auto who = load_container_identity(directory);
-  if (!who || who->cluster.empty() || who->cluster == c.cluster) return ok();
+  if (!who || who->cluster.empty() || (who->cluster == c.cluster && who->instance == c.uuid))
+    return ok();
+  const bool is_of_this_cluster = who->cluster == c.cluster;
   if (const auto pid = processes_->pid_of(c.id); pid != 0)
-    return fail(errc::refused, "a container of another cluster, " + who->cluster +
-                                   ", is running from " + directory + " as process " +
-                                   std::to_string(pid));
+    return fail(errc::refused,
+                (is_of_this_cluster ? "an instance without a record"
+                                    : "a container of another cluster, " + who->cluster + ",") +
+                    " is running from " + directory + " as process " + std::to_string(pid));
   std::error_code failed;
   const auto real = std::filesystem::canonical(directory, failed);
-  if (!failed) std::filesystem::rename(real, real.string() + ".of-" + who->cluster, failed);
+  if (!failed)
+    std::filesystem::rename(
+        real, real.string() + ".of-" + (is_of_this_cluster ? who->instance : who->cluster), failed);
   if (!failed && std::filesystem::is_symlink(directory)) std::filesystem::remove(directory, failed);
   if (failed) return fail(errc::refused, "cannot move " + directory + ": " + failed.message());
   return make_directory(c);

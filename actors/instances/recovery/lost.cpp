@@ -1,18 +1,23 @@
 #include "actors/instances/recovery/lost.hpp"
 
+#include "actors/instances/recovery/file_comparison.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/state/volume_owners.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/limits.hpp"
-#include "schemas/codec/codec.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/relations/identities.hpp"
 #include "schemas/volume_replicas.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/identity.hpp"
+#include "storage/instances/position_files.hpp"
 #include "storage/instances/replica_store.hpp"
+#include "storage/instances/row_files.hpp"
+#include "storage/instances/sync_history_files.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/hanging_pools.hpp"
 #include "storage/owners/pool_mark.hpp"
@@ -34,30 +39,7 @@ namespace fs = std::filesystem;
 
 namespace {
 
-constexpr std::size_t record_bytes_max = 16u << 20;
 constexpr const char* failover_suffix = "-before-failover";
-
-void append(std::string& to, const object& row) {
-  const auto bytes = codec::encode(row);
-  const auto size = static_cast<std::uint32_t>(bytes.bytes().size());
-  to.append(reinterpret_cast<const char*>(&size), sizeof size).append(bytes.bytes());
-}
-
-result<std::vector<object>> rows_in(std::string_view text) {
-  std::vector<object> all;
-  while (!text.empty()) {
-    std::uint32_t size = 0;
-    if (text.size() < sizeof size) return fail(errc::corrupt, "a recovery record is truncated");
-    std::memcpy(&size, text.data(), sizeof size);
-    text.remove_prefix(sizeof size);
-    if (text.size() < size) return fail(errc::corrupt, "a recovery record is truncated");
-    auto row = codec::decode_row(text.substr(0, size));
-    if (!row) return row.error();
-    all.push_back(*std::move(row));
-    text.remove_prefix(size);
-  }
-  return all;
-}
 
 /// Its snapshots and backups.
 std::vector<object> kept_of(const state_view& s, const object& row) {
@@ -88,7 +70,9 @@ std::set<std::string> volumes_known(const state_view& s) {
   for (const auto& i : s.all<instance>())
     for (const auto& v : kept_volumes_of(s, i)) without_files.insert(v.row.head.id);
   for (const auto& v : s.all<volume>())
-    if (!without_files.contains(v.head.id) && !awaits_promotion(s, v)) all.insert(v.uuid);
+    if (!without_files.contains(v.head.id) && !awaits_promotion(s, v) &&
+        fault_of(s, v) != file_fault::lost && fault_of(s, v) != file_fault::newer)
+      all.insert(v.uuid);
   return all;
 }
 
@@ -98,6 +82,11 @@ bool has_record(const state_view& s, object_id id, const container_identity& who
                 bool is_born_here) {
   const auto rows = s.referring<instance>(by_id(table::instance, id));
   if (!rows.empty() && awaits_promotion(rows[0]) && who.generation >= rows[0].generation)
+    return false;
+  // The cluster's records were set back.
+  const auto fault = rows.empty() ? file_fault::none : fault_of(s, rows[0]);
+  if ((fault == file_fault::newer && who.generation == rows[0].generation) ||
+      (fault != file_fault::none && who.generation > rows[0].generation))
     return false;
   return !rows.empty() && rows[0].uuid == who.instance &&
          (is_born_here || rows[0].generation <= who.generation);
@@ -148,21 +137,24 @@ void set_apart(instance& i, const std::string& suffix) {
 /// as after a failover.
 bool has_successor(const state_view& s, const volume& was) {
   const auto now = s.row<volume>(was.head.project, was.head.id);
-  return now && now->head.created_ms == was.head.created_ms && now->owner != was.owner &&
-         now->uuid != was.uuid && now->head.modified_ms > was.head.modified_ms;
+  return now && !has_lost_files(s, *now) && now->head.created_ms == was.head.created_ms &&
+         now->owner != was.owner && now->uuid != was.uuid &&
+         now->head.modified_ms > was.head.modified_ms;
 }
 
-/// Calls `visit` with each directory that holds instances or volumes, its pool and their table.
-void each_storage_directory(
-    const state_view& s, const std::string& data_dir,
-    const std::function<void(const std::string&, const std::string&, table)>& visit) {
-  for (const auto& containers : own_containers(data_dir))
-    visit("default", containers, table::instance);
-  for (const auto& pool : s.all<storage_pool>()) {
-    const auto place = paths::pool(data_dir, pool.name);
-    visit(pool.name, place + "/containers", table::instance);
-    visit(pool.name, place + "/custom", table::volume);
-  }
+/// Returns whether these are the last files of an instance that has continued from a replica.
+bool has_failed_over(const state_view& s, const lost_one& found) {
+  const auto* was = std::get_if<instance>(&found.was.row);
+  return was && std::ranges::any_of(s.referring<instance>(by_uuid(was->uuid)), [&](const auto& i) {
+           return i.head.id == was->head.id && i.status != instance_status::error &&
+                  !has_lost_files(s, i) && std::ranges::count(i.lost, found.who.generation) != 0;
+         });
+}
+
+std::vector<std::string> pool_names(const state_view& s) {
+  std::vector<std::string> all;
+  for (const auto& pool : s.all<storage_pool>()) all.push_back(pool.name);
+  return all;
 }
 
 failure cannot_take_up(const std::string& folder) {
@@ -173,20 +165,18 @@ failure cannot_take_up(const std::string& folder) {
 
 void note_record(const state_view& s, const object& row, const std::string& folder,
                  log_index& noted) {
-  const auto all_kept = kept_of(s, row);
-  auto last = head_of(row).modified;
-  for (const auto& one : all_kept) last = std::max(last, head_of(one).modified);
-  if (noted == last) return;
+  const auto last = version_of(s, row);
+  // After a rollback, the file is the only description of the state on the disk.
+  if (noted == last || !is_at_recorded_position(s, row, folder)) return;
   // An arriving instance claims its directory only if the directory contains no other files.
   if (std::holds_alternative<instance>(row) && holds_nothing_own(folder)) return;
   noted = last;
 
   const auto in = s.row<project>({}, {head_of(row).project.value});
   if (!in) return;
-  std::string text;
-  append(text, *in);
-  append(text, with_dependent_volumes(s, row));
-  for (const auto& one : all_kept) append(text, one);
+  auto rows = kept_of(s, row);
+  rows.insert(rows.begin(), {*in, with_dependent_volumes(s, row)});
+  const auto text = encode_rows(rows);
   const auto path = folder + record_name;
   // Writers share the temporary file.
   const storage::resource_lock alone(storage::lock_kind::record_file, path,
@@ -195,7 +185,7 @@ void note_record(const state_view& s, const object& row, const std::string& fold
     noted = {};  // the next upkeep tries again
     return;
   }
-  const auto before = storage::read_file(path, record_bytes_max);
+  const auto before = storage::read_file(path, row_file_bytes_max);
   if (before && *before == text) return;
   // The first record must survive a power cut. Later ones fall back to an earlier record.
   if (!before) {
@@ -210,46 +200,38 @@ void note_record(const state_view& s, const object& row, const std::string& fold
   if (out) ::rename(unfinished.c_str(), path.c_str());  // else the disk is full
 }
 
-result<last_record> read_last_record(const std::string& folder) {
-  const auto text = storage::read_file(folder + record_name, record_bytes_max);
-  if (!text) return text.error();
-  auto rows = rows_in(*text);
-  if (!rows) return rows.error();
-  if (rows->size() < 2 || !std::holds_alternative<project>(rows->front()))
-    return fail(errc::corrupt, folder + record_name + " is damaged");
-  last_record was{std::get<project>(rows->front()), std::move((*rows)[1])};
-  for (auto at = rows->begin() + 2; at != rows->end(); ++at)
-    if (const auto* made = std::get_if<backup>(&*at))
-      was.backups.push_back(*made);
+last_record current_record(const state_view& s, const object& row) {
+  last_record now{s.row<project>({}, {head_of(row).project.value}).value_or(project{}), row};
+  for (auto& one : kept_of(s, row))
+    if (const auto* made = std::get_if<backup>(&one))
+      now.backups.push_back(*made);
     else
-      was.kept.push_back(std::move(*at));
-  return was;
+      now.kept.push_back(std::move(one));
+  return now;
 }
 
 std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir) {
-  std::vector<lost_one> all;
   const auto volumes = volumes_known(s);
-  const auto look_in = [&](const std::string& pool, const std::string& above, table what) {
-    std::error_code none;
-    for (const auto& entry : fs::directory_iterator(above, none)) {
-      const auto who = load_container_identity(entry.path());
-      if (entry.is_symlink(none) || !who || who->cluster.empty()) continue;
-      const auto name = entry.path().filename().string();
-      // In a shared pool, the files have gone with the record.
-      const bool is_own = storage::is_created_here(data_dir, entry.path(), who->birth) ||
-                          storage::shared_pool_at(above);
-      if (what == table::volume ? volumes.contains(name)
-                                : has_record(s, container_of_name(name), *who, is_own))
-        continue;
-      auto was = read_last_record(entry.path());
-      if (!was || table_of(was->row) != what) continue;
-      // Under its old name, a move of the instance to this member would attach the outdated copy.
-      if (auto* v = std::get_if<volume>(&was->row); v && has_successor(s, *v))
-        set_apart(*v, failover_suffix);
-      all.push_back({pool, entry.path(), *who, *std::move(was)});
-    }
+  const auto is_known = [&](const fs::path& directory, const container_identity& who, table what) {
+    const auto name = directory.filename().string();
+    if (what == table::volume) return volumes.contains(name);
+    // In a shared pool, the files have gone with the record.
+    const bool is_own = storage::is_created_here(data_dir, directory, who.birth) ||
+                        storage::shared_pool_at(directory.parent_path());
+    return has_record(s, container_of_name(name), who, is_own);
   };
-  each_storage_directory(s, data_dir, look_in);
+  auto all = find_stored_objects(data_dir, pool_names(s), is_known);
+  // Under its old name, a move of the instance to this member would attach the outdated copy.
+  for (auto& one : all)
+    if (auto* v = std::get_if<volume>(&one.was.row); v && has_successor(s, *v))
+      set_apart(*v, failover_suffix);
+  for (auto& one : all) {
+    if (!has_failed_over(s, one)) continue;
+    deleted_one left{.what = std::move(one), .is_left_behind = true};
+    set_apart(std::get<instance>(left.what.was.row), failover_suffix);
+    set_volumes_apart(s, left);
+    one = std::move(left.what);
+  }
   return all;
 }
 
@@ -274,7 +256,7 @@ std::vector<unusable_directory> find_unusable(const state_view& s, const std::st
         all.push_back({pool, entry.path(), (who ? was.error() : who.error()).detail});
     }
   };
-  each_storage_directory(s, data_dir, look_in);
+  each_storage_directory(data_dir, pool_names(s), look_in);
   std::erase_if(all, [&](const unusable_directory& d) {
     return accounted.contains(fs::path(d.path).filename().string());  // a snapshot of a lost volume
   });
@@ -432,6 +414,12 @@ status take_up(const lost_one& lost, const container& next) {
   // new one.
   if (::unlink((lost.folder + "/config").c_str()) != 0 && errno != ENOENT)
     return cannot_take_up(lost.folder);
+  MUSTER_TRY(forget_position(lost.folder));
+  // Under the same id, the instance keeps its replicas, which may be newer than these files.
+  if (head_of(lost.was.row).id == next.id && lost.who.cluster == next.cluster)
+    MUSTER_TRY(keep_sync_history(lost.folder, next.id, lost.who.generation, next.tree));
+  else
+    MUSTER_TRY(forget_sync_history(lost.folder));
   auto who = lost.who;
   who.instance = next.uuid;
   who.generation = next.generation;
@@ -442,6 +430,10 @@ status take_up(const lost_one& lost, const container& next) {
   const auto to = is_in_data_dir ? container_directory(next.data_dir, next.id)
                                  : pool_directory(next.data_dir, lost.pool, next.id);
   if (::rename(lost.folder.c_str(), to.c_str()) != 0) return cannot_take_up(lost.folder);
+  // After a reset, another instance may have the directory's former name.
+  if (const auto before = storage::load_provenance(next.data_dir, lost.folder);
+      before && before->creation_token == lost.who.birth)
+    storage::remove_provenance(next.data_dir, lost.folder);
   ::unlink((to + lost_name).c_str());  // if it was kept after a failover, it is not any more
   ::unlink((to + moved_name).c_str());
   ::unlink((to + unreplicated_name).c_str());

@@ -1,6 +1,6 @@
 #pragma once
 #include "schemas/state_view.hpp"
-#include "storage/instances/container_files.hpp"
+#include "storage/instances/inventory.hpp"
 
 #include <set>
 
@@ -8,26 +8,13 @@
 /// from a backup. Beside its files lies what the records said of each last.
 namespace muster::instances {
 
-struct last_record {
-  project in;
-  object row;                  ///< an instance or a volume
-  std::vector<object> kept{};  ///< its snapshots
-  std::vector<backup> backups{};
-};
-
 /// Writes what the state says of it to the folder that holds its files, if that has changed. What
 /// fails is done at a later change. @param noted the last change that was written
 void note_record(const state_view& s, const object& row, const std::string& folder,
                  log_index& noted);
-/// @errors errc::not_found, errc::corrupt
-result<last_record> read_last_record(const std::string& folder);
+/// Returns the records of an instance or volume from the cluster state.
+last_record current_record(const state_view& s, const object& row);
 
-struct lost_one {
-  std::string pool;
-  std::string folder;
-  container_identity who;
-  last_record was;
-};
 /// All on the pools of this member, also of clusters that it was in before, and instances of which
 /// the records say that their files are lost.
 std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir);

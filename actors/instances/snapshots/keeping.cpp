@@ -24,6 +24,7 @@
 #include <algorithm>
 #include <fcntl.h>
 #include <filesystem>
+#include <unistd.h>
 
 namespace muster::instances {
 

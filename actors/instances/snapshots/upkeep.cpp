@@ -1,8 +1,10 @@
 #include "actors/instances/snapshots/upkeep.hpp"
 
+#include "actors/instances/recovery/file_comparison.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/file_positions.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/arrivals.hpp"
@@ -127,6 +129,7 @@ upkeep upkeep_of(const state_view& s, const instance& row, const std::string& da
   const auto directory = container_directory(data_dir, id);
   const auto who = load_container_identity(directory);
   if (!who || who->instance != row.uuid || who->generation != row.generation) return due;
+  if (!check_not_held(s, row) || !is_at_recorded_position(s, row, directory)) return due;
   container c;
   c.tree = row.tree;
   std::vector<std::string> kept{tree_name(c, who->how)};

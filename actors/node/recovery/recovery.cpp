@@ -10,6 +10,7 @@
 #include "actors/roles/roles_core.hpp"
 #include "schemas/basic/damage_advice.hpp"
 #include "schemas/codec/codec.hpp"
+#include "schemas/only_copies.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/log/raft_store.hpp"
 #include "storage/owners/provenance.hpp"
@@ -187,6 +188,17 @@ std::optional<failure> why_not_recover(const offline_view& here,
                             "first") +
                     damage_advice);
   return std::nullopt;
+}
+
+result<std::vector<std::string>> only_copies_of_dead(const std::string& data_dir,
+                                                     const offline_view& here,
+                                                     const std::vector<std::string>& dead) {
+  const auto ids = ids_of(here, dead);
+  MUSTER_TRY(ids);
+  const auto s = readable_stores(data_dir, here.who);
+  MUSTER_TRY(s);
+  if (!s->state) return std::vector<std::string>{};
+  return only_copies_on(*s->state->view(), {ids->begin(), ids->end()});
 }
 
 result<std::uint64_t> recover(const std::string& data_dir, const offline_view& here,

@@ -54,6 +54,11 @@ struct reached_member {
 std::optional<failure> why_not_recover(const offline_view& here,
                                        const std::vector<reached_member>& reached);
 
+/// Names the data of which only the members `dead` have a copy, according to this member's state.
+result<std::vector<std::string>> only_copies_of_dead(const std::string& data_dir,
+                                                     const offline_view& here,
+                                                     const std::vector<std::string>& dead);
+
 /// Makes this member the only voter of a new epoch. What was there before is kept in
 /// DIR/before-recover-N, N the new epoch. @param dead names of members that are dead for certain.
 /// @return the new epoch's number.

@@ -140,8 +140,8 @@ std::vector<command_body> take_place_of(const state_view& state, const member& o
   return {create_object{ticket}, join};
 }
 
-/// No replica outlives a restore, as all other servers are reset before they join again. Without
-/// this, their instances would await the promotion of replicas that do not exist.
+/// The backup's replicas may be long gone, so no instance is to await their promotion. A server
+/// that still has a replica offers it in `incus admin recover`.
 std::vector<command_body> forget_replicas(const state_view& state) {
   std::vector<command_body> commands;
   for (const auto& i : state.all<instance>())

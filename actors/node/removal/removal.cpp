@@ -53,6 +53,11 @@ void node::learn_removal(const removal_notice& notice) {
   with_.on_standing_changed();
 }
 
+bool node::is_former_member() const {
+  const auto notice = removed_.load();
+  return (is_superseded_ || (notice && notice->forced)) && !stopping_ && now();
+}
+
 bool node::awaits_reset() const {
   const auto notice = removed_.load();
   return notice && !notice->forced && !stopping_;

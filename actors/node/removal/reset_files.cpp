@@ -36,10 +36,10 @@ bool contains(const std::vector<std::string>& all, const std::string& one) {
 /// What lies on its pools, and says what was made here, stays: it is not the cluster's.
 bool goes(const std::string& name, aside what) {
   static const std::vector<std::string> membership{
-      "identity",  "identity.made", "raft",        "raft.made",        "state",
-      "condemned", "cluster.crt",   "cluster.key", "cluster.next.crt", "cluster.next.key",
-      "join",      "join.accepted", "before-join", notice_file,        "containers",
-      "logs",      "applied",       "network-logs"};
+      "identity",  "identity.made", "raft",         "raft.made",        "state",
+      "condemned", "cluster.crt",   "cluster.key",  "cluster.next.crt", "cluster.next.key",
+      "join",      "join.accepted", "before-join",  notice_file,        "containers",
+      "logs",      "applied",       "network-logs", "superseded",       "members"};
   static const std::vector<std::string>
       stays{"server.crt",    "server.key", "server.ca", "ca.crl", making,     mark_file,
             "unix.socket",   "incus.pid",  "number",    "clock",  "made",     "storage-pools",

@@ -1,4 +1,5 @@
 #include "actors/state/cluster/maintenance.hpp"
+#include "actors/state/cluster/pending_failovers.hpp"
 #include "actors/state/commands/drills.hpp"
 #include "actors/state/handlers.hpp"
 
@@ -16,6 +17,13 @@ outcome handle(transaction& tx, const requestor& who, const store_progress& b) {
     return store_drill_result(tx, who, *drill);
   if (const auto* plan = std::get_if<maintenance_plan>(&b.value))
     return store_maintenance_plan(tx, who, *plan);
+  if (const auto* pending = std::get_if<pending_failover>(&b.value)) {
+    const auto old = tx.row<pending_failover>({}, pending->head.id);
+    if (!old || old->head.modified != pending->head.modified)
+      return refuse(errc::changed, "The failover has advanced meanwhile");
+    put_pending_failover(tx, *pending);
+    return done();
+  }
   auto row = b.value;
   const auto where = table_of(row);
   const bool is_single = where == table::oidc_provider || where == table::acme_state;

@@ -1,3 +1,5 @@
+#include "actors/state/cluster/pending_failovers.hpp"
+#include "actors/state/commands/file_positions.hpp"
 #include "actors/state/commands/moved_volumes.hpp"
 #include "actors/state/commands/ownership.hpp"
 #include "actors/state/commands/removal.hpp"
@@ -10,6 +12,7 @@
 #include "schemas/attached_volumes.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
@@ -24,7 +27,8 @@ namespace {
 status check_requested_promotion(const transaction& tx, const instance& row,
                                  std::uint64_t generation) {
   const auto owner = tx.row<member>({}, {row.owner.value});
-  const bool is_out = awaits_promotion(row) || (owner && owner->state == member_state::evacuated);
+  const bool is_out = awaits_promotion(row) || may_yield_to_replica(tx, row) ||
+                      (owner && owner->state == member_state::evacuated);
   if (is_out && row.generation == generation) return ok();
   return fail(errc::changed, "The instance has moved, or its cluster member is back");
 }
@@ -128,6 +132,10 @@ outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
   }
   if (b.has_earlier_root) take_earlier_root(tx, *row, b);
   tx.put(*row);
+  end_awaited_promotion(tx, row->head.id);
+  forget_file_fault(tx, *row);
+  for (const auto& v : volumes_of(tx, *row))
+    if (!position_of(tx, v.row)) forget_file_fault(tx, v.row);  // it has come with the replica
   constexpr std::uint64_t second_ms = 1000;
   const auto lost_s = (b.lost_ms + second_ms - 1) / second_ms;
   emit_for(tx, who, *row, "migrated", {{"from", from}, {"lost_seconds", std::to_string(lost_s)}});

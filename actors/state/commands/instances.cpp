@@ -17,6 +17,7 @@
 #include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
 
 #include <algorithm>
@@ -102,6 +103,9 @@ outcome handle(transaction& tx, const requestor&, const place_replicas& b) {
   if (!row) return no_instance();
   if (row->generation != b.generation || awaits_promotion(*row))
     return refuse(errc::changed, "the instance was moved to another member in the meantime");
+  // Until somebody has chosen, any replica may be the newest copy.
+  if (!check_nothing_held(tx, *row))
+    return refuse(errc::changed, "the instance's files and their record disagree");
   for (const auto id : b.holders)
     if (id == row->owner || !tx.row<member>({}, {id.value}))
       return refuse(errc::bad_request,

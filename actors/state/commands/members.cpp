@@ -1,3 +1,5 @@
+#include "actors/state/cluster/pending_failovers.hpp"
+#include "actors/state/commands/file_positions.hpp"
 #include "actors/state/commands/removal.hpp"
 #include "actors/state/commands/shared_owners.hpp"
 #include "actors/state/groups.hpp"
@@ -9,6 +11,7 @@
 #include "actors/state/rules.hpp"
 #include "actors/state/spreads/spreads.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/spread.hpp"
 #include "schemas/witnesses.hpp"
@@ -81,16 +84,29 @@ void inherit_settings(const state_view& s, member_id old, member& successor) {
   successor.roles = gone->roles;
 }
 
-/// The old member's disk is lost: its images are elsewhere or gone, its instances stand to be made
-/// anew.
+/// Keeps the record of a volume, for `incus admin recover` or as evidence of the loss.
+void keep_lost_volume(transaction& tx, volume v, const member& successor) {
+  v.owner = successor.id();
+  tx.put(v);
+  mark_volume_lost(tx, v, "Its server, " + successor.name + ", was replaced.");
+}
+
+/// The successor may or may not have the old member's disk. The records of that member's instances
+/// and volumes stay without files, until `incus admin recover` finds the files.
 void take_the_place_of(transaction& tx, member_id old, const member& successor) {
   const auto fresh = successor.id();
   const auto lost = by_id(table::member, old);
   const auto gone = tx.row<member>({}, {old.value});
+  const bool keeps_records = supports(tx.level(), feature::surviving_disks);
+  // At the same address, musterd does not start while the old member's instances run.
+  if (gone && gone->address != successor.address) begin_pending_failovers(tx, *gone, false);
   reassign_shared_objects(tx, old, fresh);
   if (gone) keep_replicated_instances(tx, *gone);
+  if (keeps_records) pass_replicas_on(tx, old, fresh);
   for (auto i : tx.referring<instance>(lost)) {
+    const auto pending = tx.row<pending_failover>({}, i.head.id);
     erase_dependents(tx, i);  // their files are lost, too
+    if (pending) tx.put(*pending);
     i.tree.clear();
     i.carried = 0;
     i.seeded.clear();
@@ -104,7 +120,10 @@ void take_the_place_of(transaction& tx, member_id old, const member& successor) 
   }
   for (const auto& v : tx.referring<volume>(lost)) {
     erase_dependents(tx, v);
-    tx.erase(key_of(v));
+    if (keeps_records)
+      keep_lost_volume(tx, v, successor);
+    else
+      tx.erase(key_of(v));
   }
   for (auto i : tx.referring<image>(lost)) {
     std::erase(i.locations, old);
@@ -232,7 +251,7 @@ outcome handle(transaction& tx, const requestor& who, const join_member& b) {
     inherit_settings(tx, ticket->replaces, row);
   if (ticket->replaces) take_the_place_of(tx, ticket->replaces, row);
   if (const auto was = tx.find(table::removed_member, {}, row.fingerprint))
-    tx.erase({table::removed_member, {}, *was});
+    forget_removed(tx, {table::removed_member, {}, *was});
   tx.put(row);
   if (!row.is_witness) (void)spread_to(tx, row.id(), keys).ok();  // checked above
   emit_for(tx, who, row, "added");

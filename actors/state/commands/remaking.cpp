@@ -1,4 +1,8 @@
+#include "actors/state/commands/remaking.hpp"
+
+#include "actors/state/cluster/pending_failovers.hpp"
 #include "actors/state/commands/protection.hpp"
+#include "actors/state/commands/removal.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/networks/network_changes.hpp"
@@ -15,6 +19,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
+#include "schemas/volume_replicas.hpp"
 
 #include <algorithm>
 
@@ -59,35 +64,6 @@ bool are_all(transaction& tx, const object& old, const object& next,
                     (tx.level() < levels::sixth || head_of(one).modified == head_of(row).modified);
            });
          });
-}
-
-/// Those that are there and not among `next` go.
-void replace_snapshots(transaction& tx, const object& of, std::vector<object> next) {
-  const auto old = snapshots_of(tx, of);
-  const auto find = [](const std::vector<object>& all, object_id id) {
-    return std::find_if(all.begin(), all.end(),
-                        [&](const object& row) { return head_of(row).id == id; });
-  };
-  for (const auto& row : old)
-    if (find(next, head_of(row).id) == next.end()) {
-      auto moved = row;
-      set_home(moved, head_of(of).project);
-      for (const auto& one : dependent_snapshots_of(tx, moved)) tx.erase(key_of(one));
-      tx.erase(key_of(row));
-    }
-  for (auto& row : next) {
-    const auto before = find(old, head_of(row).id);
-    if (before != old.end()) {
-      head_of(row) = head_of(*before);
-      tx.put(std::move(row));
-      continue;
-    }
-    head_of(row) = head_of_copy(row);
-    head_of(row).id = tx.next_object();
-    head_of(row).project = {head_of(of).id.value};
-    bind_snapshot_volumes(tx, row);
-    tx.add(std::move(row));
-  }
 }
 
 status check(const transaction& tx, const requestor& who, const object& old, const object& next) {
@@ -161,17 +137,41 @@ outcome create_with_kept(transaction& tx, const requestor& who, const remake_obj
   return made;
 }
 
+/// Gives the record of a volume without files the recovered files. The volume keeps its id, its
+/// users and its replicas, which may be newer than those files.
+outcome replace_lost_volume(transaction& tx, const requestor& who, const volume& lost,
+                            const remake_object& b) {
+  if (lost.head.modified != b.expected)
+    return refuse(errc::changed, "the storage volume was changed in the meantime; try again");
+  auto replicas = replicas_of(tx, lost);
+  erase_dependents(tx, lost);
+  tx.erase(key_of(lost));
+  const auto made = create_with_kept(tx, who, b, lost.head.id);
+  for (auto& replica : replicas) {
+    replica.stands_in = false;
+    if (made.done && replica.on() != std::get<volume>(b.value).owner) tx.add(replica);
+  }
+  return made;
+}
+
 /// Deletes the record `b.replaces`, and creates the new record. An instance that has replicas keeps
 /// its id, under which the replicas are stored. A failure leaves changes behind.
 outcome replace_lost_record(transaction& tx, const requestor& who, const remake_object& b) {
   const auto old = tx.get(b.replaces);
   if (!old) return refuse(errc::changed, "the object was deleted in the meantime");
+  if (const auto* v = std::get_if<volume>(old.get()); v && table_of(b.value) == table::volume)
+    return replace_lost_volume(tx, who, *v, b);
+  auto pending = tx.row<pending_failover>({}, b.replaces.id);
   if (auto gone = handle(tx, who, erase_object{b.replaces, b.expected}); !gone.done) return gone;
   const auto* lost = std::get_if<instance>(old.get());
-  if (!lost || lost->holders.empty()) return create_with_kept(tx, who, b, {});
-  auto made = create_with_kept(tx, who, b, lost->head.id);
+  const bool keeps_id = lost && !lost->holders.empty();
+  auto made = create_with_kept(tx, who, b, keeps_id ? lost->head.id : object_id{});
   auto row = made.done ? tx.row<instance>(b.key.project, made.id) : std::nullopt;
-  if (!row) return made;
+  if (row && pending) {
+    pending->head.id = made.id;
+    put_pending_failover(tx, {pending->head, pending->lease_ms});
+  }
+  if (!row || !keeps_id) return made;
   row->holders = lost->holders;
   std::erase(row->holders, row->owner);
   tx.put(*row);
@@ -179,6 +179,34 @@ outcome replace_lost_record(transaction& tx, const requestor& who, const remake_
 }
 
 }  // namespace
+
+void replace_snapshots(transaction& tx, const object& of, std::vector<object> next) {
+  const auto old = snapshots_of(tx, of);
+  const auto find = [](const std::vector<object>& all, object_id id) {
+    return std::find_if(all.begin(), all.end(),
+                        [&](const object& row) { return head_of(row).id == id; });
+  };
+  for (const auto& row : old)
+    if (find(next, head_of(row).id) == next.end()) {
+      auto moved = row;
+      set_home(moved, head_of(of).project);
+      for (const auto& one : dependent_snapshots_of(tx, moved)) tx.erase(key_of(one));
+      tx.erase(key_of(row));
+    }
+  for (auto& row : next) {
+    const auto before = find(old, head_of(row).id);
+    if (before != old.end()) {
+      head_of(row) = head_of(*before);
+      tx.put(std::move(row));
+      continue;
+    }
+    head_of(row) = head_of_copy(row);
+    head_of(row).id = tx.next_object();
+    head_of(row).project = {head_of(of).id.value};
+    bind_snapshot_volumes(tx, row);
+    tx.add(std::move(row));
+  }
+}
 
 outcome handle(transaction& tx, const requestor& who, const remake_object& b) {
   if (!b.key.id && b.replaces.id) {

@@ -1,6 +1,7 @@
 #include "actors/state/commands/removal.hpp"
 
 #include "actors/state/cluster/event_shares.hpp"
+#include "actors/state/cluster/pending_failovers.hpp"
 #include "actors/state/commands/shared_owners.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
@@ -16,6 +17,7 @@
 #include "schemas/applications.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/witnesses.hpp"
 
@@ -78,6 +80,9 @@ void erase_dependents(transaction& tx, const object& row) {
   if (std::holds_alternative<volume>(row))
     for (const auto where : {table::volume_snapshot, table::volume_replica})
       tx.each(where, within, collect);
+  if (std::holds_alternative<instance>(row) || std::holds_alternative<volume>(row))
+    for (const auto where : {table::file_position, table::pending_failover})
+      if (const row_key key{where, {}, head_of(row).id}; tx.get(key)) keys.push_back(key);
   if (std::holds_alternative<vault>(row)) tx.each(table::vault_note, within, collect);
   if (std::holds_alternative<profile>(row)) tx.each(table::application_revision, within, collect);
   const auto* one = std::get_if<instance>(&row);
@@ -170,10 +175,15 @@ void erase_requests(transaction& tx, member_id who) {
 
 }  // namespace
 
+void forget_removed(transaction& tx, const row_key& removed) {
+  if (supports(tx.level(), feature::surviving_disks)) forget_warnings(tx, std::nullopt, removed);
+  tx.erase(removed);
+}
+
 void remember_removed(transaction& tx, const std::string& by, const member& m, bool force) {
   auto known = tx.all<removed_member>();
   for (std::size_t i = 0; known.size() - i >= log_rules::removed_kept; ++i)
-    tx.erase(key_of(known[i]));
+    forget_removed(tx, key_of(known[i]));
   removed_member row;
   row.head.id = m.head.id;
   row.fingerprint = m.fingerprint;
@@ -195,6 +205,7 @@ outcome handle(transaction& tx, const requestor& who, const remove_member& b) {
   if (!b.force)
     if (auto empty = check_holds_nothing(tx, b.who); !empty) return refuse(empty.error());
   if (auto may = check_instances_can_be_kept(tx, b.who); !may) return refuse(may.error());
+  begin_pending_failovers(tx, *m, true);
   reassign_shared_objects(tx, m->id());
   const auto kept = keep_replicated_instances(tx, *m);
   erase_what_it_held(tx, who, b.who);

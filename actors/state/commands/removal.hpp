@@ -20,4 +20,7 @@ void release_kept_volume(transaction& tx, const volume& v);
 /// The server is told when it comes back. @param by who did it, as it will be shown.
 void remember_removed(transaction& tx, const std::string& by, const member& gone, bool force);
 
+/// Deletes a `removed_member` and the warnings about that server.
+void forget_removed(transaction& tx, const row_key& removed);
+
 }  // namespace muster::state

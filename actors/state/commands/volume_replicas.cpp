@@ -1,10 +1,12 @@
 #include "actors/state/references/volume_replicas.hpp"
 
+#include "actors/state/commands/file_positions.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/row_scopes.hpp"
@@ -22,11 +24,12 @@ status check_promotion(const state_view& s, const volume& v, const promote_volum
   if (v.head.modified != b.expected || !b.uuids.contains(v.uuid) ||
       !replica_on(s, v.head.id, b.owner) || !s.row<storage_pool>({}, b.pool))
     return fail(errc::changed, "the volume or its replica was changed in the meantime: try again");
-  if (!awaits_promotion(s, v) && !is_owner_down)
+  const bool has_no_files = awaits_promotion(s, v) || has_lost_files(s, v);
+  if (!has_no_files && !is_owner_down && check_not_held(s, v))
     return fail(errc::bad_request, "its cluster member " + owner.name +
                                        " is not offline. Use \"incus storage volume move\", which "
                                        "loses no data");
-  if (const auto users = users_that_run(s, v, {}); !awaits_promotion(s, v) && !users.empty())
+  if (const auto users = users_that_run(s, v, {}); !has_no_files && !users.empty())
     return fail(errc::bad_request,
                 "the instance " + in_quotes(name_of(*s.get(users.front()))) +
                     " may still write to the volume on " + owner.name +
@@ -78,6 +81,7 @@ outcome handle(transaction& tx, const requestor& who, const promote_volume& b) {
   tx.put(*v);
   forget_replica_on_owner(tx, *v);
   settle(tx, warning_type::volume_promotion_awaited, {}, b.key);
+  forget_file_fault(tx, *v);
   emit_for(tx, who, *v, "updated");
   return done(b.key.id);
 }

@@ -4,6 +4,7 @@
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/features.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/move_state.hpp"
 #include "schemas/problems/warning_types.hpp"
@@ -33,8 +34,9 @@ std::vector<member> surviving_replica_members(const state_view& s, const instanc
   return all;
 }
 
-void keep_for_promotion(transaction& tx, instance i, const member& gone, member_id stand_in) {
-  for (auto& v : awaits_promotion(i) ? kept_volumes_of(tx, i) : volumes_of(tx, i)) {
+void keep_for_promotion(transaction& tx, instance i, std::vector<attached_volume> volumes,
+                        member_id gone, member_id stand_in) {
+  for (auto& v : volumes) {
     // A shared volume is only in replicas from the time before it was shared.
     if (v.is_shared && !replica_on(tx, v.row.head.id, stand_in)) continue;
     v.row.owner = stand_in;
@@ -43,7 +45,7 @@ void keep_for_promotion(transaction& tx, instance i, const member& gone, member_
   }
   for (auto& stored : tx.all<backup>(project_id{i.head.id.value})) {
     if (stored.stored_on) continue;
-    stored.stored_on = gone.id();
+    stored.stored_on = gone;
     tx.put(stored);
   }
   i.owner = stand_in;
@@ -79,7 +81,8 @@ std::string keep_replicated_instances(transaction& tx, const member& gone) {
   for (const auto& i : tx.referring<instance>(by_id(table::member, gone.id()))) {
     const auto members = surviving_replica_members(tx, i, gone.id());
     if (members.empty()) continue;
-    keep_for_promotion(tx, i, gone, members.front().id());
+    keep_for_promotion(tx, i, awaits_promotion(i) ? kept_volumes_of(tx, i) : volumes_of(tx, i),
+                       gone.id(), members.front().id());
     std::string names;
     for (const auto& m : members) names += (names.empty() ? "" : ", ") + m.name;
     const auto in = project_name(tx, i.head.project);
@@ -102,6 +105,46 @@ std::string keep_replicated_instances(transaction& tx, const member& gone) {
       keep_volume_for_promotion(tx, v, gone.id(),
                                 "Its server, " + gone.name + ", was removed or replaced.");
   return kept;
+}
+
+void keep_adopted_instance(transaction& tx, const instance& i, member_id on,
+                           const std::string& cause) {
+  auto volumes = volumes_of(tx, i);
+  std::erase_if(volumes, [&](const attached_volume& v) { return has_lost_files(tx, v.row); });
+  keep_for_promotion(tx, i, std::move(volumes), {}, on);
+  raise(tx,
+        {warning_type::promotion_awaited,
+         {},
+         key_of(i),
+         cause + " The replica is on " + tx.row<member>({}, {on.value}).value_or(member{}).name +
+             ": see \"muster replica list\" and \"muster replica promote\"",
+         severity::high});
+}
+
+void pass_replicas_on(transaction& tx, member_id replaced, member_id successor) {
+  for (auto& i : tx.all<instance>()) {
+    if (std::ranges::count(i.holders, replaced) == 0) continue;
+    const bool stands_in = i.owner == replaced;
+    for (auto& v : stands_in ? kept_volumes_of(tx, i) : std::vector<attached_volume>{}) {
+      v.row.owner = successor;
+      tx.put(v.row);
+    }
+    if (stands_in) i.owner = successor;
+    std::ranges::replace(i.holders, replaced, successor);
+    std::erase(i.seeded, replaced);
+    tx.put(i);
+  }
+  for (auto& v : tx.all<volume>()) {
+    auto replica = replica_on(tx, v.head.id, replaced);
+    if (!replica) continue;
+    tx.erase(key_of(*replica));
+    replica->head.id = {successor.value};
+    replica->stands_in = replica->stands_in && v.owner == replaced;
+    tx.add(*replica);
+    if (!replica->stands_in) continue;
+    v.owner = successor;
+    tx.put(v);
+  }
 }
 
 }  // namespace muster::state

@@ -113,7 +113,7 @@ constexpr declared_reference reference_rows[] = {
     {"instance.owner", table::instance, table::member,
      by_id_only, reaction::refuse, reaction::follow, is_member_in<instance, &instance::owner>, nullptr},
     {"instance.holders", table::instance, table::member,
-     by_id_only, reaction::clear, reaction::clear, is_member_among<instance, &instance::holders>,
+     by_id_only, reaction::clear, reaction::follow, is_member_among<instance, &instance::holders>,
      drop_member_among<instance, &instance::holders>},
     {"instance.seeded", table::instance, table::member,
      by_id_only, reaction::clear, reaction::clear, is_member_among<instance, &instance::seeded>,
@@ -121,9 +121,13 @@ constexpr declared_reference reference_rows[] = {
     {"instance.origin", table::instance, table::member,
      reaction::follow, reaction::clear, reaction::follow, has_origin, set_origin},
     {"volume.owner", table::volume, table::member,
-     by_id_only, reaction::refuse, reaction::erase, is_member_in<volume, &volume::owner>, nullptr},
+     by_id_only, reaction::refuse, reaction::follow, is_member_in<volume, &volume::owner>, nullptr},
     {"volume_replica.member", table::volume_replica, table::member,
-     by_id_only, reaction::erase, reaction::erase, has_id_of, nullptr},
+     by_id_only, reaction::erase, reaction::follow, has_id_of, nullptr},
+    {"position.newer_replicas", table::file_position, table::member,
+     by_id_only, reaction::clear, reaction::clear,
+     is_member_among<file_position, &file_position::newer_replicas>,
+     drop_member_among<file_position, &file_position::newer_replicas>},
     {"backup.stored_on", table::backup, table::member,
      by_id_only, reaction::refuse, reaction::erase, is_member_in<backup, &backup::stored_on>, nullptr},
     {"image.locations", table::image, table::member,
@@ -204,7 +208,8 @@ void follow_rename(transaction& tx, const object& before, const object& renamed)
 }
 
 /// This function does not erase the member's instances and volumes. Their deletion involves
-/// snapshots and events, so the caller handles them first.
+/// snapshots and events, so the caller handles them first. The caller also passes the replicas on
+/// to a successor, as that depends on the format level.
 void release_member(transaction& tx, const member& gone, const member* successor) {
   if (!supports(tx.level(), feature::declared_references)) return;
   const object target = gone;

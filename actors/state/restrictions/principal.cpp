@@ -79,7 +79,7 @@ status check_principal(const state_view& s, const requestor& who, const command_
   const bool presents_token = is_one_of_commands<claim_token, redeem_token, join_member>(body);
   const bool records_a_fact =
       is_one_of_commands<report_instance, report_part, locate_image, report_host, seed_replica,
-                         raise_warning, settle_warning>(body);
+                         raise_warning, settle_warning, record_position, note_newer_replica>(body);
   if (presents_token || records_a_fact ||
       rights_at_commit(s, who).kind != principal_kind::untrusted)
     return ok();

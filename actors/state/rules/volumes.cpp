@@ -5,6 +5,7 @@
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
@@ -117,7 +118,7 @@ status check_unused(const state_view& s, const volume& v, const char* by_server)
 
 status may_erase_volume(const state_view& s, const object& row) {
   // Devices cannot keep a volume whose files are lost.
-  if (awaits_promotion(s, std::get<volume>(row))) return ok();
+  if (awaits_promotion(s, std::get<volume>(row)) || has_lost_files(s, row)) return ok();
   return check_unused(s, std::get<volume>(row), "The storage volume is still in use");
 }
 
@@ -160,6 +161,7 @@ status may_remake_volume(const state_view& s, const object& old, const object& n
   const auto& v = std::get<volume>(old);
   const auto& now = std::get<volume>(next);
   if (awaits_promotion(s, v)) return needs_promotion(s, v);
+  if (v.uuid == now.uuid || !has_lost_files(s, v)) MUSTER_TRY(check_not_held(s, v));
   if (instance_owning(s, v))
     return fail(errc::bad_request, "Cannot move or refresh the dependent volume \"" + v.name +
                                        "\": unset \"dependent\" on its disk first");
@@ -179,6 +181,7 @@ status may_remake_volume(const state_view& s, const object& old, const object& n
 status may_snapshot_volume(const state_view& s, const object& row) {
   const auto of = parent_of(row);
   const auto v = s.row<volume>(of.project, of.id);
+  if (v) MUSTER_TRY(check_not_held(s, *v));
   if (v && !server_key_of(s, *v).empty())
     return fail(errc::bad_request, "Volumes used by Incus itself cannot have snapshots");
   if (v && v->content == "iso")

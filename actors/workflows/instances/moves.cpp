@@ -26,6 +26,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/move_state.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/replica_policy.hpp"
@@ -183,6 +184,7 @@ status check_move(const state_view& s, const instance& i, const member& to, bool
     return fail(errc::bad_request, "Requested target server is the same as current server");
   MUSTER_TRY(scheduler::check_architecture(i, *now));
   if (awaits_promotion(i)) return needs_promotion(i);
+  MUSTER_TRY(check_nothing_held(s, i));
   if (!supports(s, feature::movable_backups) && !s.all<backup>(within(i)).empty())
     return fail(errc::bad_request, "Instances with backups cannot be moved");
   MUSTER_TRY(check_pool_on(s, i, to.id()));

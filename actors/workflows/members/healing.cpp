@@ -1,5 +1,6 @@
 #include "actors/workflows/members/healing.hpp"
 
+#include "actors/state/commands/file_positions.hpp"
 #include "actors/state/healing_conditions.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
 #include "actors/workflows/completion_guard.hpp"
@@ -10,8 +11,10 @@
 #include "actors/workflows/members/maintenance.hpp"
 #include "actors/workflows/members/promotion.hpp"
 #include "actors/workflows/placement/placement.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/features.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
@@ -220,7 +223,7 @@ status promote_one(const context& ctx, const caller& by, const instance& i, cons
                                       "earlier files as " +
                                           i.name + "-before-move"
                                     : ""));
-  if (!awaits_promotion(i)) MUSTER_TRY(mark_lost(ctx, by, owner));
+  if (how.assumed.lost.contains(i.owner)) MUSTER_TRY(mark_lost(ctx, by, owner));
   MUSTER_TRY(failover::promote_replica(ctx, by, judged->front(), how));
   if (!how.only) failover::report_scriptlet_errors(ctx, by, *s, *judged);
   const auto now = ctx.server().local_view();
@@ -284,17 +287,65 @@ result<node::operation> promote_at_request(const context& ctx, const caller& by,
                                            const promotion_request& asked) {
   const auto s = ctx.server().local_view();
   const auto owner = s->row<member>({}, {i.owner.value}).value_or(member{});
-  if (!awaits_promotion(i) && !is_known_to_be_down(ctx, *s, owner))
+  const bool is_down = !awaits_promotion(i) && is_known_to_be_down(ctx, *s, owner);
+  const bool is_held = !check_nothing_held(*s, i);
+  // After a boot, the owner reports the rollback just before it reports that the instance is down.
+  const auto has_stopped = [&] {
+    const auto now = ctx.server().local_view();
+    const auto row = now->row<instance>(i.head.project, i.head.id);
+    return row && state::may_yield_to_replica(*now, *row);
+  };
+  if (!is_down && is_held &&
+      !ctx.wait_until(clock::now() + std::chrono::seconds(3), "the instance's stop", has_stopped))
+    return fail(errc::bad_request, "Cannot promote a replica of \"" + i.name +
+                                       "\" while the instance runs: stop the instance first");
+  if (!is_down && !is_held && !awaits_promotion(i))
     return fail(errc::bad_request, "Cannot promote a replica of \"" + i.name +
                                        "\": its cluster member " + owner.name +
                                        " is not offline. Use \"incus move\", which loses no data");
-  auto how = requested_promotion(ctx, awaits_promotion(i) ? member_id{} : i.owner);
+  auto how = requested_promotion(ctx, is_down ? i.owner : member_id{});
   how.only = asked.from;
   how.wanted = asked.starts ? power::running : power::stopped;
   return ctx.begin(instance_operation(ctx, *s, i, "Promoting replica"),
                    [&ctx, by, i, owner, how](node::operations::handle&) {
                      return promote_one(ctx, by, i, owner, how);
                    });
+}
+
+status promote_newest_replica(const context& ctx, const instance& i,
+                              const std::vector<member_id>& among) {
+  const auto s = ctx.server().local_view();
+  // The owner has yet to report that the instance is down, or the instance keeps running.
+  if (!state::may_yield_to_replica(*s, i) || among.empty()) return ok();
+  auto how = requested_promotion(ctx, {});
+  const auto judged = failover::assess(ctx, *s, {i}, how.assumed);
+  MUSTER_TRY(judged);
+  auto all = judged->front().outcome.replicas;
+  std::erase_if(all, [&](const failover::replica_status& r) {
+    // Only an operator may give up a volume, or go back behind a restore.
+    return !r.unusable.empty() || std::ranges::count(among, r.on) == 0 ||
+           r.volumes.size() != volumes_of(*s, i).size() ||
+           (r.data == failover::replica_freshness::outdated && has_lost_files(*s, i));
+  });
+  if (all.empty()) return ok();  // the instance's problem stays open
+  how.only = std::ranges::max(all, {}, [](const failover::replica_status& r) {
+               return std::pair(r.contents.generation, r.contents.sync);
+             }).on;
+  return failover::promote_replica(ctx, internal_caller("rollback"), judged->front(), how);
+}
+
+status promote_after_removal(const context& ctx, const instance& i, std::uint64_t silent_ms) {
+  auto how = requested_promotion(ctx, {});
+  how.assumed.silent_ms = silent_ms;
+  how.wanted = power::running;
+  const auto judged = failover::assess(ctx, *ctx.server().local_view(), {i}, how.assumed);
+  MUSTER_TRY(judged);
+  const auto& replicas = judged->front().outcome.replicas;
+  if (replicas.empty() || !replicas.front().problem().empty())
+    return fail(errc::unavailable,
+                replicas.empty() ? "it has no replicas" : replicas.front().problem());
+  how.only = replicas.front().on;
+  return failover::promote_replica(ctx, internal_caller("healing"), judged->front(), how);
 }
 
 void heal(const context& ctx, const member& lost, const std::function<bool()>& is_back,

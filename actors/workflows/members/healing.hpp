@@ -37,4 +37,13 @@ void return_instances_to_lost_member(const context& ctx);
 /// Returns the members that `return_instances_to_lost_member` would act on. Does not block.
 std::vector<member> returned_lost_members(const context& ctx);
 
+/// Promotes the newest replica on one of these members in place of the files of a held instance.
+/// Does nothing while no such replica can take the instance's place. Blocks.
+status promote_newest_replica(const context& ctx, const instance& i,
+                              const std::vector<member_id>& among);
+/// Promotes and starts the replica of an instance whose member was removed, if a failover would use
+/// that replica. Blocks.
+/// @param silent_ms how long ago the member was removed
+status promote_after_removal(const context& ctx, const instance& i, std::uint64_t silent_ms);
+
 }  // namespace muster::workflows

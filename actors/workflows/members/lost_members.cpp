@@ -66,16 +66,15 @@ fence::member_silence measure_silence(const context& ctx, silence_reports& other
   for (const auto& peer : (*running)->peers().health()) {
     const auto m = s->row<member>({}, {peer.id.value});
     if (!m) continue;
-    const auto lease =
-        units::number(value_in(m->own_config, fence::lease_key), threshold_s_max * 1000);
+    const auto lease_ms = fence::longest_lease_ms(*m);
+    const bool is_given_up =
+        is_lost(*m) || s->row<member_standing>({}, m->head.id).value_or(member_standing{}).is_dead;
     auto last_ms = peer.level == 0 ? 0 : fence::to_ms(peer.last_heard);  // 0 means never heard
-    if (last_ms == 0 && lease && !is_lost(*m)) last_ms = others.last_heard_ms(ctx, peer.id);
-    // The member is already marked as lost, so an earlier leader has waited out the threshold. The
-    // time 1 makes the member count as silent for long enough.
-    if (last_ms == 0 && is_lost(*m)) last_ms = 1;
-    const auto watchdog =
-        units::number(value_in(m->own_config, fence::watchdog_key), threshold_s_max * 1000);
-    now.received.push_back({peer.id, last_ms, lease ? *lease + watchdog.value_or(0) : 0});
+    if (last_ms == 0 && lease_ms != 0 && !is_given_up) last_ms = others.last_heard_ms(ctx, peer.id);
+    // A member that is marked as lost or was declared dead is not just booting late. The time 1
+    // makes it count as silent since this member became the leader.
+    if (last_ms == 0 && is_given_up) last_ms = 1;
+    now.received.push_back({peer.id, last_ms, lease_ms});
   }
   return now;
 }

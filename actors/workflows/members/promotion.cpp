@@ -6,6 +6,7 @@
 #include "actors/workflows/placement/placement.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/features.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "storage/instances/replica_store.hpp"
@@ -62,7 +63,10 @@ void warn_of_loss(const context& ctx, const caller& by, const state_view& s, con
   const auto lost = s.row<member>({}, {i.owner.value}).value_or(member{}).name;
   auto text = "Up to " + std::to_string(loss_seconds(from.loss_ms)) + " s of writes were lost." +
               drop_missing_snapshots(ctx, by, s, i, from);
-  if (!awaits_promotion(i))
+  if (!check_nothing_held(s, i))
+    text = "The files on " + lost + " were set back or missing. " + text + " What " + lost +
+           " still has stays there for a week, and can be restored as a copy with: muster undelete";
+  else if (!awaits_promotion(i))
     text += " The files with those writes stay on " + lost + " for a week. When " + lost +
             " is back, restore them as a copy with: muster undelete";
   // Below this level, the new failover reuses the last warning, which may be acknowledged.
@@ -106,7 +110,8 @@ status commit_promotion(const context& ctx, const caller& by, const state_view& 
   const bool is_planned = what.start && what.start->target.id() == from.on;
   string_map notes{{workflows::choice_key,
                     is_planned ? what.start->reason : on.name + ": had its newest replica"}};
-  if (!awaits_promotion(i)) notes[origin_key] = origin_on_leaving(s, i, lost);
+  // An instance that was set back has not left a lost member, and is not to return.
+  if (how.assumed.lost.contains(i.owner)) notes[origin_key] = origin_on_leaving(s, i, lost);
   MUSTER_TRY(workflows::edit_config(ctx, by, key_of(i), notes));
   if (how.is_owner_back()) return fail(errc::conflict, "Cluster member " + lost.name + " is back");
   heal_instance command{key_of(i), from.on, i.generation, from.loss_ms,

@@ -4,18 +4,23 @@
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/volume_owners.hpp"
+#include "actors/workflows/recovery/accepted_files.hpp"
+#include "actors/workflows/recovery/missing_volumes.hpp"
 #include "actors/workflows/revisions/revisions.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/application_replicas.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/features.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/move_state.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "schemas/volume_replicas.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/instances/position_files.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/threads/resource_lock.hpp"
 
@@ -66,6 +71,15 @@ void add_backups(const context& ctx, const lost_one& lost, project_id home,
   }
 }
 
+/// Returns whether `old` is a record without files that the recovered volume replaces.
+bool is_record_of(const state_view& s, const volume& old, const volume& recovered) {
+  const bool waits_with_instance =
+      supports(s, feature::surviving_disks) && instance_with_only_copy(s, old);
+  if (old.uuid == recovered.uuid && (awaits_promotion(s, old) || waits_with_instance)) return true;
+  return has_lost_files(s, old) && old.owner == recovered.owner &&
+         (old.uuid == recovered.uuid || (old.pool == recovered.pool && old.name == recovered.name));
+}
+
 status recover_volume(const context& ctx, const caller& by, const state_view& s,
                       const lost_one& lost, project_id home) {
   auto v = std::get<volume>(lost.was.row);
@@ -76,10 +90,11 @@ status recover_volume(const context& ctx, const caller& by, const state_view& s,
   const auto kept = recreated_snapshots<volume_snapshot>(lost, home);
   remake_object command{{table::volume, home, {}}, {}, v, true, kept};
   for (const auto& old : s.all<volume>(home))
-    if (old.uuid == v.uuid && awaits_promotion(s, old)) {
+    if (is_record_of(s, old, v)) {
       command.replaces = key_of(old);
       command.expected = old.head.modified;
     }
+  MUSTER_TRY(instances::forget_position(lost.folder));
   const auto made = ctx.submit(by, std::move(command));
   MUSTER_TRY(made);
   std::vector<std::string> uuids{v.uuid};
@@ -147,7 +162,7 @@ void release_other_volumes(const context& ctx, const state_view& at_start, const
     // A record from below level 12 lists no volumes. A recovered volume keeps its creation time.
     const bool is_own = own.empty() ? v.head.created_ms <= head_of(lost.was.row).modified_ms
                                     : std::ranges::count(own, v.uuid) != 0;
-    return (is_own && v.head.created > at_start.applied()) ||
+    return (is_own && v.head.created > at_start.applied() && !has_lost_files(s, v)) ||
            std::ranges::any_of(
                replaced, [&](const instance& old) { return state::depends_on(s, v, old.head.id); });
   };
@@ -211,6 +226,7 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
     i.generation = old.generation + 1;
     i.carried = old.carried == 0 ? old.generation : old.carried;
   }
+  MUSTER_TRY(record_missing_volumes(ctx, by, i));
   release_other_volumes(ctx, s, lost, replaced, i);
   release_from_automation(s, i, !replaced.empty());
   i.status = instance_status::creating;
@@ -290,6 +306,8 @@ strings missing_for(const state_view& s, const lost_one& lost) {
 
 status recover_lost(const context& ctx, const caller& by, const state_view& s,
                     const lost_one& one) {
+  if (const auto held = held_record_for(*ctx.server().local_view(), ctx.server().self(), one))
+    return accept_found_files(ctx, by, *held, one, replica_rank::kept);
   if (const auto missing = missing_for(s, one); !missing.empty())
     return fail(errc::refused, missing[0] + " is missing");
   const project_id home{s.by_name<project>({}, one.was.in.name)->head.id.value};

@@ -6,6 +6,7 @@
 #include "actors/pools/volumes/disk_volumes.hpp"
 #include "actors/pools/volumes/shared_volumes.hpp"
 #include "actors/pools/volumes/volume_upkeep.hpp"
+#include "actors/replicas/replica_checks.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/left_out_warnings.hpp"
 #include "actors/workflows/volumes/stable_copy.hpp"
@@ -13,6 +14,7 @@
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/shared_pools.hpp"
 #include "schemas/volume_replicas.hpp"
@@ -43,8 +45,12 @@ std::string cluster_of(const state_view& s) { return s.only<cluster>().value_or(
 void write_volume_record(const context& ctx, const row_key& v) {
   const auto now = ctx.server().local_view();
   const auto row = now->row<volume>(v.project, v.id);
+  if (!row || has_lost_files(*now, *row)) return;
   log_index noted;
-  if (row) instances::note_record(*now, *row, place_of(ctx, *now, *row).directory(), noted);
+  instances::note_record(*now, *row, place_of(ctx, *now, *row).directory(), noted);
+  ignore_error(
+      update_position(replicas::position_access_of(ctx), v, instances::position_step::follow),
+      "the upkeep advances the position");
 }
 
 status check_closed(const context& ctx, const volume& v) {
@@ -70,6 +76,7 @@ status attach_if_shared(const context& ctx, const row_key& key) {
 status check_has_files(const context& ctx, const volume& v) {
   const auto s = ctx.server().local_view();
   if (awaits_promotion(*s, v)) return needs_promotion(*s, v);
+  MUSTER_TRY(check_not_held(*s, v));
   if (!instance_with_only_copy(*s, v)) return attach_if_shared(ctx, key_of(v));
   return fail(errc::bad_request,
               "Storage volume \"" + v.name +
@@ -335,7 +342,8 @@ status delete_volumes_by(const context& ctx, const std::vector<volume>& all,
   }
   MUSTER_TRY(erase());
   for (const auto& v : all) {
-    if (ctx.server().local_view()->get(key_of(v))) continue;
+    // The files of a lost volume stay, if they have survived.
+    if (ctx.server().local_view()->get(key_of(v)) || has_lost_files(*s, v)) continue;
     const auto files = files_of(ctx, *s, v);
     // End the SFTP sessions, which would otherwise go on writing to the files in the trash.
     warn_on_error(instances::end_file_servers(files.front().directory()),

@@ -10,6 +10,7 @@
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/only_copies.hpp"
 #include "storage/disk/sha256.hpp"
 
 #include <algorithm>
@@ -180,7 +181,8 @@ response make_token(api& a, const request& r) {
   if (!done) return error(done.error());
   const auto made = n.local_view()->row<token>({}, done->id);
   a.follow_tokens();  // who is answered can ask for it at once
-  return async(t.uuid, render::token_operation(made.value_or(t), secret));
+  const auto at_stake = t.replaces ? only_copies_on(s, {t.replaces}) : std::vector<std::string>{};
+  return async(t.uuid, render::token_operation(made.value_or(t), secret, at_stake));
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/volume_replicas.hpp"
 
@@ -66,8 +67,9 @@ result<volume> requested_volume(api& a, const state_view& s, const volume_replic
                 replica_member_name(s, asked.on) + " has no replica of " + in_quotes(asked.name));
   const auto online = a.online();
   const auto is_meant = [&](const volume& v) {
-    return asked.action == "promote" ? awaits_promotion(s, v) || !online.contains(v.owner)
-                                     : !is_synced_with_instance(s, v);
+    return asked.action == "promote"
+               ? awaits_promotion(s, v) || !online.contains(v.owner) || !check_not_held(s, v)
+               : !is_synced_with_instance(s, v);
   };
   const auto meant = std::ranges::count_if(*all, is_meant);
   if (meant > 1)

@@ -2,6 +2,7 @@
 #include "actors/membership/membership.hpp"
 #include "actors/node/activation.hpp"
 #include "actors/node/node.hpp"
+#include "actors/node/removal/former_members.hpp"
 #include "actors/node/stores/damage_tracker.hpp"
 #include "actors/workflows/members/evacuation.hpp"
 #include "http/resources/cluster/join_admission.hpp"
@@ -200,8 +201,13 @@ void wait_for_operations(api& a) {
 }
 
 response answer_knock(api& a, const request& r) {
-  if (auto refusal = refusal_of_claim(a, r)) return *std::move(refusal);
   const auto who = a.server().find_trusted(r.peer.fingerprint);
+  const auto standing =
+      a.server().local_view()->row<member_standing>({}, {who ? who->member.value : 0});
+  if (standing && standing->is_left_out)
+    if (auto answer = a.answer_former_member(r, who->member)) return *std::move(answer);
+  if (!r.header(node::elsewhere_header).empty()) return empty_sync();  // both are former members
+  if (auto refusal = refusal_of_claim(a, r)) return *std::move(refusal);
   auto now = a.server().now();
   if (who && who->member && now) (*now)->peers().dial_now(who->member);
   return empty_sync();

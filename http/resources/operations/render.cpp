@@ -78,7 +78,8 @@ std::string operation(const node::operation& o, bool with_secrets) {
   return w.end_object().take();
 }
 
-node::operation operation_of(const token& t, const std::string& secret) {
+node::operation operation_of(const token& t, const std::string& secret,
+                             const std::vector<std::string>& only_copies) {
   json_writer m;
   m.begin_object().field("addresses", t.addresses);
   if (t.expires_ms != 0) m.field("expiresAt", time(t.expires_ms));
@@ -90,6 +91,7 @@ node::operation operation_of(const token& t, const std::string& secret) {
   }
   m.field("secret", secret);
   if (t.kind == token_kind::join) m.field("serverName", t.name);
+  if (!only_copies.empty()) m.field("onlyCopies", only_copies);
   m.end_object();
   node::operation o;
   o.uuid = t.uuid;
@@ -104,8 +106,9 @@ node::operation operation_of(const token& t, const std::string& secret) {
   return o;
 }
 
-std::string token_operation(const token& t, const std::string& secret) {
-  return operation(operation_of(t, secret), true);
+std::string token_operation(const token& t, const std::string& secret,
+                            const std::vector<std::string>& only_copies) {
+  return operation(operation_of(t, secret, only_copies), true);
 }
 
 std::string event(const muster::event& e, const std::string& location) {

@@ -1,6 +1,7 @@
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/node/node.hpp"
 #include "actors/pools/pool_places.hpp"
+#include "actors/workflows/recovery/offered_replicas.hpp"
 #include "actors/workflows/recovery/recover_files.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/log_lines.hpp"
@@ -22,6 +23,7 @@ using strings = std::vector<std::string>;
 
 struct found_on_pools {
   std::vector<lost_one> usable;
+  std::vector<instances::stored_replica> replicas;
   strings skipped;  ///< each directory that cannot be recovered, with the reason
 };
 
@@ -49,13 +51,19 @@ result<found_on_pools> find_asked(api& a, const request& r, const state_view& s)
     return table_of(one.was.row) == table::volume;  // instances have them
   });
   strings skipped;
-  for (const auto& d : instances::find_unusable(s, a.server().data_dir()))
+  auto unusable = instances::find_unusable(s, a.server().data_dir());
+  auto replicas = workflows::find_offered_replicas(s, a.server().self(), a.server().data_dir());
+  for (const auto& one : replicas)
+    if (!one.records) unusable.push_back({one.pool, one.store, one.records.error().detail});
+  std::erase_if(replicas,
+                [&](const auto& one) { return !one.records || !names.contains(one.pool); });
+  for (const auto& d : unusable)
     if (names.contains(d.pool)) {
       skipped.push_back("directory " + d.path + " cannot be recovered (" + d.reason +
                         "): copy its files by hand, or move it out of the pool");
       log_line(log_part::instances, log_level::warning, "Recovery: " + skipped.back());
     }
-  return found_on_pools{std::move(all), std::move(skipped)};
+  return found_on_pools{std::move(all), std::move(replicas), std::move(skipped)};
 }
 
 response validate(api& a, const request& r, const state_view& s) {
@@ -63,7 +71,8 @@ response validate(api& a, const request& r, const state_view& s) {
   if (!found) return error(found.error());
   std::set<std::string> missing;
   // The client would say that there is nothing to do. Otherwise the import names them.
-  if (found->usable.empty()) missing.insert(found->skipped.begin(), found->skipped.end());
+  if (found->usable.empty() && found->replicas.empty())
+    missing.insert(found->skipped.begin(), found->skipped.end());
   json_writer w;
   w.begin_object().key("UnknownVolumes").begin_array();
   for (const auto& one : found->usable) {
@@ -73,6 +82,17 @@ response validate(api& a, const request& r, const state_view& s) {
     w.field("snapshotCount", static_cast<std::uint64_t>(one.was.kept.size()));
     w.field("project", one.was.in.name).field("pool", one.pool).end_object();
     for (auto& what : workflows::missing_for(s, one)) missing.insert(std::move(what));
+  }
+  for (const auto& one : found->replicas) {
+    const auto& [in, row, kept] = *one.records;
+    const auto snapshots =
+        std::ranges::count(kept, head_of(row).id, [](const object& o) { return parent_of(o).id; });
+    w.begin_object().field("name", std::string(name_of(row)));
+    w.field("type", one.instance_id ? "container" : "custom");
+    w.field("snapshotCount", static_cast<std::uint64_t>(snapshots));
+    w.field("project", in.name).field("pool", one.pool).field("replica", true).end_object();
+    for (auto& what : workflows::missing_for(s, {one.pool, one.store, {}, {in, row}}))
+      missing.insert(std::move(what));
   }
   w.end_array().field("DependencyErrors", strings(missing.begin(), missing.end()));
   if (!found->skipped.empty()) w.field("SkippedDirectories", found->skipped);
@@ -92,6 +112,10 @@ response import_found(api& a, const request& r) {
   for (const auto& one : found->usable)
     if (const auto done = workflows::recover_lost(a.work(), a.for_whom(r), s, one); !done)
       failed += "; " + std::string(name_of(one.was.row)) + ": " + done.error().detail;
+  for (const auto& one : found->replicas)
+    if (const auto done = workflows::adopt_offered_replica(a.work(), a.for_whom(r), one); !done)
+      failed +=
+          "; the replica of " + std::string(name_of(one.records->row)) + ": " + done.error().detail;
   for (const auto& directory : found->skipped) failed += "; " + directory;
   return failed.empty() ? empty_sync() : error(400, "Not everything was recovered" + failed);
 }
@@ -99,6 +123,7 @@ response import_found(api& a, const request& r) {
 }  // namespace
 
 void add_recovery_routes(router& routes, api& a) {
+  add_accept_files_route(routes, a);
   routes.add("POST", "/internal/recover/validate", [&a](const request& r, const captures&) {
     const auto now = a.server().read(node::freshness::strict);
     return now ? validate(a, r, *now->state) : error(now.error());

@@ -7,6 +7,7 @@
 #include "http/resources/instances/requests.hpp"
 #include "http/routing/streamed_response.hpp"
 #include "schemas/attached_volumes.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/projects.hpp"
 
 namespace muster::http {
@@ -88,6 +89,7 @@ std::string whole(const state_view& s, const volume& v, const caller& who) {
   w.begin_object().field("config", config).field("description", v.description);
   w.field("name", v.name).field("type", "custom").field("used_by", who.seen_of(std::move(urls)));
   w.field("location", location_of(s, v.owner));
+  if (has_lost_files(s, v)) w.field("status", "Error");
   w.field("content_type", shown_content(v.content));
   w.field("project", project_name(s, v.head.project));
   return w.field("created_at", render::time(v.head.created_ms)).end_object().take();

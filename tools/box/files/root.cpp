@@ -8,6 +8,7 @@
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/arrivals.hpp"
+#include "storage/instances/position_files.hpp"
 #include "tools/box/files/copy_tree.hpp"
 #include "tools/box/files/pack.hpp"
 
@@ -110,9 +111,11 @@ std::string lower_of(const container& c) {
 
 result<std::string> find_tree(const container& c, layout how) {
   const auto place = container_directory(c.data_dir, c.id) + "/" + tree_name(c, how);
-  // In a shared pool, a missing upper layer is one that is not attached.
-  if (how == layout::overlay && c.tree.empty() &&
-      !storage::shared_pool_at(container_directory(c.data_dir, c.id)))
+  // In a shared pool, a missing upper layer is one that is not attached. An empty upper layer must
+  // not stand in for a lost one either.
+  const auto directory = container_directory(c.data_dir, c.id);
+  if (how == layout::overlay && c.tree.empty() && !storage::shared_pool_at(directory) &&
+      !load_position(directory).value_or(stored_position{}).has_tree)
     MUSTER_TRY(begin_upper(c, place));
   const auto files = files_in(place);
   if (::access(files.c_str(), F_OK) == 0) return files;

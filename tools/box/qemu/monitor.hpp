@@ -1,12 +1,12 @@
 #pragma once
 #include "actors/host/qemu/hardware.hpp"
+#include "storage/instances/vm_files.hpp"
 
 /// The monitor process of a VM, like liblxc's monitor for a container. It is the parent of QEMU,
 /// writes the console log, and forwards connections to the console and the agent. On SIGPWR it
 /// presses the power button.
 namespace muster::instances::vms {
 
-constexpr const char* monitor_word = "machine-monitor";
 /// An incoming VM that has not been resumed is killed when its directory has not changed for this
 /// long.
 constexpr int incoming_left_after_s = 600;

@@ -6,6 +6,7 @@
 #include "storage/identity.hpp"
 #include "storage/instances/arrivals.hpp"
 #include "storage/instances/replica_store.hpp"
+#include "storage/instances/sync_history_files.hpp"
 #include "tools/box/replicas/mirrors.hpp"
 #include "tools/box/replicas/vm_differences.hpp"
 
@@ -121,6 +122,8 @@ status send_changes(const std::string& store, const std::string& directory,
                 note->is_ahead || is_at_rest ? std::nullopt : std::optional(pause));
   MUSTER_TRY(has_read);
   if (!has_begun && !has_other_parts) return *has_read ? store_list(*list, list_path) : ok();
+  const auto recorded = record_sync_number(directory, store, note->number, sync_durability::now);
+  if (!is_at_rest && !note->is_ahead) MUSTER_TRY(recorded);  // a full disk must not prevent a move
   list->mark = note->mark;
   ignore_error(store_list(*list, list_path + next_list), "a full disk must not prevent a move");
   return steps.end()

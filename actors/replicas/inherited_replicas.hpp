@@ -1,0 +1,17 @@
+#pragma once
+#include "actors/replicas/context.hpp"
+
+/// Decides about the replicas that the cluster's records do not account for: those that this server
+/// had before it joined again, and those from a time that the records have lost.
+namespace muster::replicas {
+
+/// Takes over the replicas from before this server joined again, as far as the records expect them
+/// on this member, or their instance's owner does not need them. The others stay untouched, and
+/// `incus admin recover` offers them.
+void claim_inherited_replicas(const context& ctx);
+/// Checks that the replica in `store`, which this member is not asked to keep, may be discarded.
+/// @errors the replica is newer than its instance, or the owner could not say
+status check_replica_is_obsolete(const context& ctx, const state_view& s, object_id id,
+                                 const std::string& store);
+
+}  // namespace muster::replicas

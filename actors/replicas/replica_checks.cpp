@@ -1,0 +1,141 @@
+#include "actors/replicas/replica_checks.hpp"
+
+#include "actors/replicas/replica_tracker.hpp"
+#include "actors/replicas/stored_replicas.hpp"
+#include "schemas/features.hpp"
+#include "schemas/file_positions.hpp"
+#include "schemas/intent.hpp"
+#include "storage/instances/container_files.hpp"
+#include "storage/instances/sync_history_files.hpp"
+#include "storage/threads/shared_map.hpp"
+
+#include <algorithm>
+#include <format>
+
+namespace muster::replicas {
+
+namespace {
+
+constexpr std::chrono::seconds replica_check_timeout{1};
+
+/// The members that have not answered lately. Only the first of many starts waits for them.
+storage::shared_map<member_id, bool>& silent_replica_members() {
+  static storage::shared_map<member_id, bool> all(std::chrono::seconds(20));
+  return all;
+}
+
+/// Returns the generation of the instance's files on this member, or nothing without such files.
+std::optional<std::uint64_t> generation_on_disk(const std::string& directory, const instance& i) {
+  const auto who = instances::load_container_identity(directory);
+  return who && who->instance == i.uuid ? std::optional(who->generation) : std::nullopt;
+}
+
+std::string describe_newer_replica(const state_view& s, const instance& i,
+                                   const instances::reported_replica& replica, bool has_diverged) {
+  const auto name_of_member = [&](member_id id) {
+    return s.row<member>({}, {id.value}).value_or(member{}).name;
+  };
+  return std::format(
+      "The replica on {} has a sync, {} s old when it was found, that the files on {} lack: those "
+      "files were set back{}",
+      name_of_member(replica.on), replica.age_ms / 1000, name_of_member(i.owner),
+      has_diverged ? ". The instance has run on them since, so each state has writes of its own"
+                   : "");
+}
+
+std::vector<member> members_to_ask(const context& ctx, const state_view& s, const instance& i) {
+  std::vector<member> all;
+  for (const auto id : i.holders) {
+    auto m = s.row<member>({}, {id.value});
+    const bool is_down =
+        m && (is_lost(*m) ||
+              s.row<member_standing>({}, m->head.id).value_or(member_standing{}).is_offline);
+    if (m && (ctx.online().contains(id) || !is_down) && !silent_replica_members().get(id))
+      all.push_back(*std::move(m));
+  }
+  return all;
+}
+
+}  // namespace
+
+instances::position_access position_access_of(const context& ctx) {
+  return {ctx.server().data_dir(), [&ctx] { return ctx.server().acting(); },
+          [&ctx] { return ctx.server().wait_readable(); },
+          [&ctx](command_body body) -> status {
+            MUSTER_TRY(ctx.submit(internal_caller("position"), std::move(body)));
+            return ok();
+          },
+          [&ctx](const std::string& pool) { return ctx.drivers().store->check_pool(pool); }};
+}
+
+status compare_replica(const context& ctx, const instance& i, member_id on,
+                       const std::optional<instances::reported_replica>& replica) {
+  const auto s = ctx.server().local_view();
+  if (!supports(*s, feature::surviving_disks)) return ok();
+  const auto directory = instances::container_directory(ctx.server().data_dir(), i.head.id);
+  const auto generation = generation_on_disk(directory, i);
+  if (!generation) return fail(errc::not_found, "the instance's files are not on this member");
+  const auto history = instances::load_sync_history(directory, i.head.id, *generation);
+  MUSTER_TRY(history);
+  const bool is_newer =
+      replica && !includes_sync(*history, {std::max(*generation, i.generation), i.tree}, *replica);
+  const auto recorded = position_of(*s, i).value_or(file_position{});
+  const bool was_newer = std::ranges::count(recorded.newer_replicas, on) != 0;
+  if (!is_newer && history->unverified.contains(on))
+    MUSTER_TRY(instances::change_sync_history(directory, i.head.id, *generation,
+                                              [on](auto& next) { next.unverified.erase(on); }));
+  if (is_newer != was_newer) {
+    const bool has_diverged =
+        history->unverified.contains(on) || ctx.drivers().processes->pid_of(i.head.id) != 0;
+    MUSTER_TRY(ctx.submit(
+        internal_caller("replica"),
+        note_newer_replica{key_of(i), lineage_of(i), on, has_diverged,
+                           is_newer ? describe_newer_replica(*s, i, *replica, has_diverged) : ""}));
+  }
+  if (!is_newer) return ok();
+  return fail(errc::refused,
+              "the replica has writes that the instance's files lack: see \"muster status\"");
+}
+
+result<std::vector<member_id>> compare_reachable_replicas(const context& ctx, const instance& i) {
+  auto left = i.holders;
+  const auto asked = members_to_ask(ctx, *ctx.server().local_view(), i);
+  const auto said = ctx.peers().query_each(
+      asked, [&](const member&) { return calls::describe_replica{rpc::ref_of(i)}; },
+      replica_check_timeout);
+  for (std::size_t n = 0; n < asked.size(); ++n) {
+    const auto on = asked[n].id();
+    if (!said[n]) {
+      if (!ctx.online().contains(on)) silent_replica_members().put(on, true);
+      continue;
+    }
+    const auto compared = compare_replica(ctx, i, on, read_description(*said[n], on).whole);
+    if (!compared && compared.error().code != errc::refused) return compared.error();
+    std::erase(left, on);
+  }
+  return left;
+}
+
+status check_replicas_before_start(const context& ctx, const instance& i) {
+  const auto directory = instances::container_directory(ctx.server().data_dir(), i.head.id);
+  const auto generation = generation_on_disk(directory, i);
+  if (i.holders.empty() || !generation ||
+      !supports(*ctx.server().local_view(), feature::surviving_disks))
+    return ok();
+  // A sync of this run has compared the replica already.
+  auto unknown = i;
+  for (const auto& [on, progress] : ctx.replicas().find(i.head.id))
+    if (progress.as_of && progress.failed.empty()) std::erase(unknown.holders, on);
+  const auto left = compare_reachable_replicas(ctx, unknown);
+  MUSTER_TRY(left);
+  if (!check_nothing_held(*ctx.server().local_view(), i)) return ok();  // the instance stays down
+  warn_on_error(
+      instances::change_sync_history(directory, i.head.id, *generation,
+                                     [&](instances::sync_history& next) {
+                                       next.unverified.insert(left->begin(), left->end());
+                                     }),
+      "Failed to record that instance " + i.name + " starts without a check of all its replicas");
+  return ok();
+}
+
+}  // namespace muster::replicas

@@ -1,0 +1,115 @@
+#include "actors/workflows/recovery/offered_replicas.hpp"
+
+#include "actors/workflows/recovery/missing_volumes.hpp"
+#include "schemas/features.hpp"
+#include "schemas/file_positions.hpp"
+#include "schemas/projects.hpp"
+#include "schemas/volume_replicas.hpp"
+#include "storage/instances/replica_store.hpp"
+#include "storage/owners/pool_mark.hpp"
+
+#include <algorithm>
+
+namespace muster::workflows {
+
+namespace {
+
+using instances::stored_replica;
+
+bool is_recorded_offline(const state_view& s, member_id id) {
+  return s.row<member_standing>({}, {id.value}).value_or(member_standing{}).is_offline;
+}
+
+/// Returns whether the cluster needs the replica. Fills in records that the replica lacks.
+bool is_instance_replica_needed(const state_view& s, member_id self, stored_replica& replica) {
+  const auto rows = s.referring<instance>(by_uuid(replica.sync.instance));
+  if (rows.empty()) return true;
+  const auto& i = rows.front();
+  if (i.head.id != replica.instance_id || std::ranges::count(i.holders, self) != 0) return false;
+  if (!replica.records) replica.records = instances::replica_records_of(s, i);
+  return i.status == instance_status::error || has_lost_files(s, i) ||
+         is_recorded_offline(s, i.owner);
+}
+
+bool is_volume_replica_needed(const state_view& s, member_id self, stored_replica& replica) {
+  const object_id id{replica.sync.volumes.front().id};
+  for (const auto& v : s.all<volume>()) {
+    if (v.head.id != id) continue;
+    if (!replica.records) replica.records = instances::replica_records_of(s, v);
+    return !replica_on(s, id, self) &&
+           (has_lost_files(s, v) || awaits_promotion(s, v) || is_recorded_offline(s, v.owner));
+  }
+  return true;
+}
+
+/// Returns the command, with the ids that the projects and pools have now.
+result<adopt_replica> adoption_of(const state_view& s, member_id self,
+                                  const stored_replica& replica) {
+  const auto& records = *replica.records;
+  const auto in = s.find(table::project, {}, records.in.name);
+  const auto pool = s.find(table::storage_pool, {}, replica.pool);
+  if (!in || !pool)
+    return fail(errc::refused, "Project \"" + records.in.name + "\" or storage pool \"" +
+                                   replica.pool + "\" is missing");
+  adopt_replica command{records.row, self, records.kept, replica.sync.received_ms};
+  const project_id volume_home = home_of(s, {in->value}, "storage.volumes");
+  const auto is_absent = [&](const object& row) {
+    const auto* v = std::get_if<volume>(&row);
+    return v && std::ranges::count(replica.sync.volumes, v->head.id.value,
+                                   &instances::synced_volume::id) == 0;
+  };
+  std::erase_if(command.kept, is_absent);
+  const auto relocate = [&](object& row) {
+    if (auto* i = std::get_if<instance>(&row)) i->head.project = {in->value};
+    if (auto* one = std::get_if<instance_snapshot>(&row)) one->home = {in->value};
+    if (auto* one = std::get_if<volume_snapshot>(&row)) one->home = volume_home;
+    if (auto* v = std::get_if<volume>(&row)) {
+      v->head.project = volume_home;
+      v->pool = *pool;
+    }
+  };
+  relocate(command.value);
+  std::ranges::for_each(command.kept, relocate);
+  return command;
+}
+
+}  // namespace
+
+std::vector<stored_replica> find_offered_replicas(const state_view& s, member_id self,
+                                                  const std::string& data_dir) {
+  if (!supports(s, feature::surviving_disks)) return {};
+  const auto uuid = s.only<cluster>().value_or(cluster{}).uuid;
+  std::vector<stored_replica> all;
+  for (auto& replica : instances::find_stored_replicas(data_dir, storage::own_pools(data_dir))) {
+    if (replica.sync.cluster != uuid || instances::is_own_store(data_dir, replica.store)) continue;
+    if (replica.instance_id ? is_instance_replica_needed(s, self, replica)
+                            : is_volume_replica_needed(s, self, replica))
+      all.push_back(std::move(replica));
+  }
+  return all;
+}
+
+status adopt_offered_replica(const context& ctx, const caller& by, const stored_replica& replica) {
+  MUSTER_TRY(replica.records);
+  const auto s = ctx.server().local_view();
+  auto command = adoption_of(*s, ctx.server().self(), replica);
+  MUSTER_TRY(command);
+  // The files themselves may have been recovered by the same request.
+  if (auto again = replica;
+      replica.instance_id && !is_instance_replica_needed(*s, ctx.server().self(), again))
+    return ok();
+  if (auto* i = std::get_if<instance>(&command->value); i && !s->get(key_of(*i))) {
+    auto unsynced = *i;
+    for (const auto& row : command->kept)
+      std::erase_if(unsynced.devices, [&](const auto& device) {
+        return table_of(row) == table::volume &&
+               volume_in(value_in(device.second, "source")) == name_of(row);
+      });
+    MUSTER_TRY(record_missing_volumes(ctx, by, unsynced));
+  }
+  MUSTER_TRY(ctx.submit(by, *std::move(command)));
+  return instances::claim_store(ctx.server().data_dir(), replica.store, replica.sync.cluster,
+                                replica.sync.instance);
+}
+
+}  // namespace muster::workflows

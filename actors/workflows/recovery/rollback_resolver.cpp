@@ -1,0 +1,167 @@
+#include "actors/workflows/recovery/rollback_resolver.hpp"
+
+#include "actors/reconcile/job_failures.hpp"
+#include "actors/replicas/replica_checks.hpp"
+#include "actors/state/healing_conditions.hpp"
+#include "actors/state/spreads/warnings.hpp"
+#include "actors/workflows/members/healing.hpp"
+#include "actors/workflows/recovery/accepted_files.hpp"
+#include "actors/workflows/recovery/offered_replicas.hpp"
+#include "actors/workflows/recovery/recover_files.hpp"
+#include "schemas/attached_volumes.hpp"
+#include "schemas/features.hpp"
+#include "schemas/file_positions.hpp"
+#include "schemas/intent.hpp"
+#include "schemas/only_copies.hpp"
+#include "schemas/problems/warning_types.hpp"
+#include "schemas/replica_policy.hpp"
+#include "storage/owners/hanging_pools.hpp"
+#include "storage/owners/provenance.hpp"
+
+#include <algorithm>
+
+namespace muster::workflows {
+
+namespace {
+
+/// Returns whether the instance or one of its volumes has the fault.
+bool has_file_fault(const state_view& s, const instance& i, file_fault fault) {
+  return fault_of(s, i) == fault || std::ranges::any_of(volumes_of(s, i), [&](const auto& v) {
+           return fault_of(s, v.row) == fault;
+         });
+}
+
+/// Returns the messages of the warnings about the instance and its volumes that name both states.
+std::string set_back_messages(const state_view& s, const instance& i) {
+  std::vector<row_key> keys{key_of(i)};
+  for (const auto& v : volumes_of(s, i)) keys.push_back(key_of(v.row));
+  std::string text;
+  for (const auto& key : keys)
+    for (const auto& w : s.referring<warning>(by_subject(key)))
+      if (w.type == warning_type::files_set_back && w.status != warning_status::resolved)
+        text += w.message + ". ";
+  return text;
+}
+
+status continue_from_files(const context& ctx, const state_view& s, const instance& i) {
+  const auto by = internal_caller("rollback");
+  const auto alone = begin_recovery();
+  MUSTER_TRY(alone);
+  const auto accepted = accept_own_files(ctx, by, key_of(i), replica_rank::kept);
+  const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
+  if (accepted || (now && now->generation != i.generation))
+    MUSTER_TRY(ctx.submit(
+        by, raise_warning{warning_type::rolled_back, i.owner, key_of(i),
+                          set_back_messages(s, i) + "The instance has continued from these files",
+                          severity::high, true}));
+  return accepted;
+}
+
+/// Does nothing while the newest copy is unknown, or if an operator has to choose.
+status resolve_rollback(const context& ctx, const instance& held) {
+  const auto before = ctx.server().local_view();
+  const bool has_files = !has_lost_files(*before, held);
+  const auto unasked =
+      has_files ? replicas::compare_reachable_replicas(ctx, held) : std::vector<member_id>{};
+  MUSTER_TRY(unasked);
+  const auto read = ctx.server().read(node::freshness::strict);
+  MUSTER_TRY(read);
+  const auto& s = *read->state;
+  const auto i = s.row<instance>(held.head.project, held.head.id);
+  if (!i || i->generation != held.generation || check_nothing_held(s, *i)) return ok();
+  const auto recorded = position_of(s, *i).value_or(file_position{});
+  const bool is_ahead = has_file_fault(s, *i, file_fault::newer);
+  if (!recorded.newer_replicas.empty())
+    return recorded.has_diverged || is_ahead
+               ? ok()
+               : promote_newest_replica(ctx, *i, recorded.newer_replicas);
+  if (!is_ahead && has_file_fault(s, *i, file_fault::missing))
+    return promote_newest_replica(ctx, *i, i->holders);
+  // A member that is starting, too, may have a newer replica.
+  const auto is_down = [&](member_id id) {
+    return s.row<member_standing>({}, {id.value}).value_or(member_standing{}).is_offline;
+  };
+  if (!is_ahead &&
+      (!has_file_fault(s, *i, file_fault::older) || !std::ranges::all_of(*unasked, is_down)))
+    return ok();
+  return continue_from_files(ctx, s, *i);
+}
+
+std::vector<instance> protected_and_held(const state_view& s, member_id self) {
+  const auto is_about_files = [&](const warning& w) {
+    return w.location == self &&
+           (w.type == warning_type::files_set_back || w.type == warning_type::files_missing ||
+            w.type == warning_type::replica_is_newer);
+  };
+  if (std::ranges::none_of(s.all<warning>(), is_about_files) || fence::is_failover_suspended(s))
+    return {};
+  auto all = s.referring<instance>(by_id(table::member, self));
+  std::erase_if(all, [&](const instance& i) {
+    return i.owner != self || awaits_promotion(i) || i.status == instance_status::error ||
+           check_nothing_held(s, i) || replica_policy_of(s, i).healing.empty();
+  });
+  return all;
+}
+
+/// Leaves out the directories that a cleanup or a move in progress will take care of.
+std::vector<std::string> unlisted_files(const acting_member& me, const std::string& data_dir) {
+  std::vector<std::string> all;
+  for (const auto& one : instances::find_lost(*me.view, data_dir)) {
+    const auto* i = std::get_if<instance>(&one.was.row);
+    const auto rows = me.view->referring<instance>(by_uuid(i ? i->uuid : ""));
+    const bool has_other_files = !rows.empty() && rows.front().status != instance_status::error;
+    if (!has_other_files && !held_record_for(*me.view, me.self, one) &&
+        !storage::is_created_here(data_dir, one.folder, one.who.birth))
+      all.push_back(instances::inventory_title(one.was.in, one.was.row));
+  }
+  for (const auto& one : find_offered_replicas(*me.view, me.self, data_dir))
+    if (one.records)
+      all.push_back("replica of " + instances::inventory_title(one.records->in, one.records->row));
+  std::ranges::sort(all);
+  return all;
+}
+
+}  // namespace
+
+periodic_settings make_rollback_resolver(const context& ctx, raft::stop_member stop) {
+  const auto pass = [&ctx]() -> std::chrono::milliseconds {
+    const auto me = ctx.server().acting();
+    bool has_failed = false;
+    for (const auto& i : me ? protected_and_held(*me->view, me->self) : std::vector<instance>{}) {
+      const auto done = resolve_rollback(ctx, i);
+      reconcile::record_job({"continue after a rollback", key_of(i)}, done);
+      has_failed = has_failed || !done;
+    }
+    return std::chrono::seconds(has_failed ? 5 : 1);
+  };
+  return {"rollbacks", pass, std::move(stop)};
+}
+
+periodic_settings make_unlisted_files_warning(const context& ctx, raft::stop_member stop) {
+  const auto pass = [&ctx, last = std::make_shared<std::vector<std::string>>()] {
+    constexpr std::chrono::milliseconds soon{5000};
+    const auto& data_dir = ctx.server().data_dir();
+    const auto me = ctx.server().acting();
+    if (!me || !supports(*me->view, feature::surviving_disks) ||
+        !storage::hanging_pools(data_dir).empty())
+      return soon;
+    const auto found = unlisted_files(*me, data_dir);
+    if (std::exchange(*last, found) != found) return soon;  // an operation may be under way
+    const auto text = "These have no record, or a record without files: " + listed_names(found);
+    const bool is_known = std::ranges::any_of(me->view->all<warning>(), [&](const warning& w) {
+      return w.type == warning_type::files_unlisted && w.location == me->self &&
+             w.status != warning_status::resolved && text.starts_with(w.message);
+    });
+    const auto by = internal_caller("recovery");
+    if (!found.empty() && !is_known)
+      ignore_error(ctx.submit(by, raise_warning{warning_type::files_unlisted, me->self, {}, text}),
+                   "the next pass finds the same files");
+    if (found.empty() && state::is_raised(*me->view, warning_type::files_unlisted, me->self, {}))
+      ignore_error(ctx.submit(by, settle_warning{warning_type::files_unlisted, me->self, {}}),
+                   "the next pass finds the same warning");
+    return found.empty() ? 6 * soon : 2 * soon;
+  };
+  return {"unlisted files", pass, std::move(stop)};
+}
+
+}  // namespace muster::workflows

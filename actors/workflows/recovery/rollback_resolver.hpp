@@ -1,0 +1,14 @@
+#pragma once
+#include "actors/reconcile/periodic_settings.hpp"
+#include "actors/workflows/context.hpp"
+
+namespace muster::workflows {
+
+/// Returns the periodic task that lets this member's protected instances continue from their newest
+/// copy after a rollback. Runs on every member.
+periodic_settings make_rollback_resolver(const context& ctx, raft::stop_member stop);
+/// Returns the periodic task that warns of the files that `incus admin recover` would offer on this
+/// member.
+periodic_settings make_unlisted_files_warning(const context& ctx, raft::stop_member stop);
+
+}  // namespace muster::workflows

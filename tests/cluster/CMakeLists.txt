@@ -31,9 +31,18 @@ set(core_of_volumes Volumes.test_copies_are_whole_wherever_they_go Volumes.test_
 
 # Features that only CI covers, most of them with one case.
 set(ci backup_transfers bgp certificate fencing history host_devices images large_cluster live_devices memory_pools overlay_network peering
-  promotion remake split_images travel uplinks volume_replicas web_images)
+  promotion remake split_images travel uplinks volume_replicas web_images rollbacks surviving_disks former_members procedures
+  log_repair image_repair image_updates unpacked_images)
+set(core_of_log_repair Repair.test_voter_and_leader_repair_each_kind_of_damage_and_keep_their_instance
+  Repair.test_voter_without_its_log_does_not_help_to_elect_a_leader_that_lacks_committed_writes)
+set(core_of_image_repair ImageRepair.test_copy_and_refreshes_download_a_lost_file)
+set(core_of_unpacked_images Tenants.test_image_counts_at_its_unpacked_size_until_its_last_instance_is_deleted)
 set(core_of_bgp Bgp.test_bridge_is_announced_with_the_next_hop_of_each_member)
 set(core_of_certificate Certificate.test_it_is_replaced_and_tokens_stay)
+set(core_of_former_members FormerMembers.test_removed_server_stops_the_instance_that_was_promoted)
+set(core_of_procedures Coverage)
+set(core_of_rollbacks OlderPool.test_older_instance_and_volume_wait_for_an_operator OlderServer.test_protected_instance_continues_from_its_newer_replica)
+set(core_of_surviving_disks Replicas.test_replica_survives_the_replacement_of_its_member)
 set(core_of_fencing Fencing.test_a_fencing_that_happened_while_musterd_was_down_is_reported_after_its_restart)
 set(core_of_host_devices HostDevices.test_file_that_two_devices_provide_stays_until_both_are_removed)
 set(core_of_images Copies.test_wanted_counts)
@@ -52,7 +61,7 @@ set(core_of_web_images WebImages.test_by_name_and_by_fingerprint)
 set(serial crowd failover replicas replicas_in_dir_pools snapshot)  # they measure time, or keep both cores busy
 set(busy data_dir healing joins large_cluster power quorum roles scriptlets security stream_sweep upgrade uplinks)
 set(longest advisories healing images keep kept metacharacters promotion protection remake snapshot unseen_failures volumes)  # they begin first
-set(with_client certificate network_extensions device_extensions server_extensions files join_values members removal sql stream_sweep uplinks)
+set(with_client former_members procedures surviving_disks certificate network_extensions device_extensions server_extensions files join_values members removal sql stream_sweep uplinks)
 
 file(GLOB tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
 list(TRANSFORM tests REPLACE "_test.py$" "")

@@ -1,0 +1,111 @@
+"""Tests servers that were declared dead or removed by force, and may still run their instances."""
+import json
+import time
+import unittest
+
+from disasters import DEADLINE_S, PROTECTED, REPLICATED, DisasterTest
+from hosts import run
+from loopback import wait_for
+
+THRESHOLD_S = 20
+EVERYWHERE = {"cluster.replicas": "2"}
+
+
+def status_of(server):
+    try:
+        return server.unix().get("/1.0/instances").status
+    except OSError:  # musterd is still starting
+        return None
+
+
+class FormerMembers(DisasterTest):
+    def setUp(self):
+        self.survivor, self.other, self.owner = self.start(3, {"cluster.healing_threshold": str(THRESHOLD_S)})
+
+    def launch_replicated(self, config):
+        text = self.launch("db", self.owner, {**config, **EVERYWHERE})
+        self.sync("db", 2)
+        if "cluster.healing" in config:
+            wait_for(lambda: json.loads(self.muster("replica", "list", "db", "--json"))["instances"][0]["possible"], DEADLINE_S, 0.3)
+        return text
+
+    def declare_others_dead(self):
+        for server in self.cluster.members:
+            server.power_off()
+        self.muster("recover", "--confirm-dead", "n2,n3", "--yes")
+        self.survivor.power_on()
+
+    def let_others_form_a_cluster(self):
+        """The other servers get power before their link to the survivor is up, and start the instance."""
+        run("ip", "link", "set", self.survivor.link, "nomaster")
+        for server in (self.other, self.owner):
+            server.start()
+        wait_for(lambda: len(self.running_texts()) == 2, DEADLINE_S, 0.5)
+        run("ip", "link", "set", self.survivor.link, "master", "hub")
+
+    def assert_duplicate_is_stopped_and_reported(self):
+        wait_for(lambda: len(self.running_texts()) == 1, DEADLINE_S, 0.5)
+        self.assertEqual(self.wait_running("db"), "n1")
+        wait_for(lambda: any("n3" in one["cause"] for one in self.problems("former_member_alive")), DEADLINE_S, 0.5)
+        run("ip", "link", "set", self.survivor.link, "nomaster")
+        for server in (self.other, self.owner):
+            server.power_off()
+            server.start()
+        wait_for(lambda: status_of(self.owner) == 503, DEADLINE_S, 0.5)
+        time.sleep(10)
+        self.assertEqual(len(self.running_texts()), 1)
+
+    def test_dead_member_is_offline_at_once_and_its_replica_is_current(self):
+        text = self.launch_replicated(REPLICATED)
+        self.api.done("PATCH", "/1.0", {"config": {"cluster.offline_threshold": "600"}})
+        self.declare_others_dead()
+        replicas = json.loads(self.muster("replica", "list", "db", "--json"))["instances"][0]["replicas"]
+        self.assertEqual((replicas[0]["member"], replicas[0]["lineage"], replicas[0]["problem"]), ("n1", "current", ""))
+        self.assertIn("muster replica promote db", self.asked.muster("status").stdout)
+        self.muster("replica", "promote", "db")
+        self.assertEqual(self.running_texts(), [text])
+        self.let_others_form_a_cluster()
+        self.assert_duplicate_is_stopped_and_reported()
+
+    def test_removed_server_stops_the_instance_that_was_promoted(self):
+        self.launch_replicated(REPLICATED)
+        self.declare_others_dead()
+        for name in ("n2", "n3"):
+            self.incus("cluster", "remove", "--force", "--yes", name)
+        self.muster("replica", "promote", "db")
+        self.let_others_form_a_cluster()
+        self.assert_duplicate_is_stopped_and_reported()
+
+    def test_protected_instance_of_a_dead_member_fails_over_after_the_lease(self):
+        text = self.launch_replicated(PROTECTED)
+        self.declare_others_dead()
+        started = time.monotonic()
+        wait_for(self.running_texts, DEADLINE_S, 0.2)
+        self.assertGreater(time.monotonic() - started, THRESHOLD_S - 5)
+        self.assertEqual((self.wait_running("db"), self.running_texts()), ("n1", [text]))
+
+    def assert_never_runs_twice_after_removal(self, promotes):
+        text = self.launch_replicated(PROTECTED)
+        run("ip", "link", "set", self.owner.link, "nomaster")
+        wait_for(lambda: not self.error_of("DELETE", "/1.0/cluster/members/n3?force=1"), DEADLINE_S, 0.5)
+        self.assertEqual(self.running_texts(), [text])
+        if promotes:
+            self.api.ask("POST", "/internal/failover/replicas", {"action": "promote", "name": "db"})
+
+        def has_failed_over():
+            self.assertLessEqual(len(self.running_texts()), 1)
+            return self.shown("db")["status"] == "Running"
+        end = time.monotonic() + DEADLINE_S
+        while not has_failed_over() and time.monotonic() < end:
+            time.sleep(0.05)
+        self.assertEqual((self.shown("db")["status"], self.running_texts()), ("Running", [text]))
+
+    def test_protected_instance_of_a_removed_member_fails_over_after_the_lease(self):
+        self.assert_never_runs_twice_after_removal(promotes=False)
+
+    def test_promotion_after_a_removal_waits_for_the_lease(self):
+        self.assert_never_runs_twice_after_removal(promotes=True)
+
+
+if __name__ == "__main__":
+    unittest.main()

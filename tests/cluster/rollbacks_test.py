@@ -1,0 +1,259 @@
+"""Tests servers that get an older copy of their data directory, of a pool, or of both."""
+import glob
+import os
+import shutil
+import signal
+import time
+import unittest
+
+from disasters import DEADLINE_S, PROTECTED, REPLICATED, ROLLBACK_KINDS, DisasterTest
+from hosts import run
+from loopback import wait_for
+
+# The cleanup discards a tree without a record after 20 s, and runs every 10 s.
+CLEANUP_S = 35
+VOLUME = "/1.0/storage-pools/data/volumes/custom/logs"
+
+
+class OlderRecords(DisasterTest):
+    """A single server whose data directory is set back, while its pool is not."""
+
+    def setUp(self):
+        self.server, = self.start(1)
+
+    def copy_records(self):
+        return self.copy_disks(self.server, self.server.dir)
+
+    def boot_from(self, put_back):
+        put_back()
+        self.server.power_on()
+
+    def test_newer_files_are_kept_until_an_operator_accepts_them(self):
+        self.launch("db", self.server)
+        self.api.done("POST", "/1.0/instances/db/snapshots", {"name": "first"})
+        put_back = self.copy_records()
+        self.api.done("PUT", "/1.0/instances/db", {"restore": "first"})
+        snapped = self.write("db")
+        self.api.done("POST", "/1.0/instances/db/snapshots", {"name": "second"})
+        newest = self.write("db")
+        self.boot_from(put_back)
+        problem = self.wait_problem("files_set_back")
+        self.assertRegex(problem["cause"], r"records were set back.*position \d+ .*snapshots: 2.*position \d+ .*snapshots: 1")
+        self.assertEqual(problem["steps"][0]["command"], "muster accept-files db")
+        self.assertIn("newer than its record", self.error_of("PUT", "/1.0/instances/db/state", {"action": "start"}))
+        self.assertIn("newer than its record", self.error_of("PUT", "/1.0/instances/db", {"restore": "first"}))
+        time.sleep(CLEANUP_S)
+        self.assertEqual((self.running_texts(), glob.glob(f"{self.disk_of(self.server)}/trash/*/*/text")), ([], []))
+        self.muster("accept-files", "db")
+        self.assertEqual((self.running_texts(), self.snapshots_of("db")), ([newest], ["first", "second"]))
+        self.assertEqual(self.problems(*ROLLBACK_KINDS), [])
+        self.api.done("PUT", "/1.0/instances/db", {"restore": "second"})
+        self.assertEqual(self.text_of("db"), snapped)
+
+    def test_instance_whose_records_agree_continues_and_reports_the_rollback(self):
+        self.launch("db", self.server)
+        self.act("db", "restart")
+        put_back = self.copy_records()
+        self.act("db", "restart")
+        newest = self.write("db")
+        self.boot_from(put_back)
+        self.wait_running("db")
+        self.assertEqual(self.text_of("db"), newest)
+        self.assertEqual([one["kind"] for one in self.problems(*ROLLBACK_KINDS)], ["rolled_back"])
+
+    def test_restored_volume_and_later_objects_are_recovered(self):
+        self.create_volume("logs", self.server)
+        self.api.done("POST", f"{VOLUME}/snapshots", {"name": "first"})
+        put_back = self.copy_records()
+        self.api.done("PUT", VOLUME, {"restore": "first"})
+        self.write_volume("logs")
+        self.launch("later", self.server)
+        self.boot_from(put_back)
+        self.wait_problem("files_missing")
+        self.assertIn("instance default/later", self.wait_problem("files_unlisted")["cause"])
+        self.assertEqual(self.api.get(VOLUME).metadata["status"], "Error")
+        for number in range(4):  # one of these instances gets the id of "later"
+            self.launch(f"new{number}", self.server)
+        self.recover_files(self.server)
+        self.assertEqual({disk: self.text_of(disk) for disk in self.texts}, self.texts)
+        self.wait_no_problem("files_unlisted", *ROLLBACK_KINDS)
+
+    def test_instance_that_has_moved_to_another_pool_does_not_start_from_its_old_files(self):
+        self.launch("db", self.server, pool="default")
+        self.act("db", "restart")
+        put_back = self.copy_records()
+        self.act("db", "stop")
+        self.api.done("POST", "/1.0/instances/db", {"migration": True, "pool": "data"})
+        self.act("db", "start")
+        newest = self.write("db")
+        self.boot_from(put_back)
+        self.assertIn("has since moved to", self.wait_problem("files_set_back")["cause"])
+        self.assertEqual(self.running_texts(), [])
+        self.muster("accept-files", "db")
+        self.assertEqual((self.running_texts(), self.shown("db")["devices"]["root"]["pool"]), ([newest], "data"))
+
+
+class OlderPool(DisasterTest):
+    """A single server whose pool is set back."""
+
+    def setUp(self):
+        self.server, = self.start(1)
+
+    def test_older_instance_and_volume_wait_for_an_operator(self):
+        older = self.launch("db", self.server, volume="logs"), self.texts["data", "logs"]
+        self.api.done("POST", "/1.0/instances/db/snapshots", {"name": "first"})
+        put_back = self.copy_disks(self.server, self.disk_of(self.server))
+        self.write("db")
+        self.write_volume("logs")
+        self.api.done("POST", "/1.0/instances/db/snapshots", {"name": "second"})
+        self.api.done("PATCH", "/1.0/instances/db", {"config": {"user.note": "later"}})
+        put_back()
+        self.server.power_on()
+        wait_for(lambda: len(self.problems("files_set_back")) == 2, DEADLINE_S, 0.5)
+        self.assertEqual({one["steps"][0]["command"] for one in self.problems("files_set_back")}, {"muster accept-files db", "muster accept-files data/logs"})
+        self.assertIn("older than its record", self.error_of("POST", f"{VOLUME}/snapshots", {"name": "s"}))
+        self.assertEqual(self.running_texts(), [])
+        self.muster("accept-files", "db")
+        self.assertEqual((self.text_of("db"), self.text_of(("data", "logs"))), older)
+        self.assertEqual((self.snapshots_of("db"), self.shown("db")["config"]["user.note"], self.shown("db")["status"]), (["first"], "later", "Running"))
+        self.assertIn("nothing to accept", self.muster("accept-files", "db", code=1))
+        self.server.power_cycle()
+        self.wait_running("db")
+        self.assertEqual(self.problems(*ROLLBACK_KINDS), [])
+
+    def test_missing_tree_is_not_replaced_by_an_empty_tree(self):
+        text = self.launch("db", self.server)
+        self.act("db", "restart")
+        self.server.power_off()
+        tree, = (os.path.dirname(path) for path in glob.glob(f"{self.disk_of(self.server)}/containers/i*/upper/text"))
+        os.rename(tree, f"{self.cluster.folder}/tree")
+        self.server.power_on()
+        self.assertIn("upper", self.wait_problem("files_missing")["cause"])
+        self.assertIn("not on this member", self.error_of("PUT", "/1.0/instances/db/state", {"action": "start"}))
+        self.assertNotEqual(self.api.ask("POST", "/1.0/instances/db/files?path=/new", "", {"X-Incus-type": "file"}).status, 200)
+        self.assertFalse(os.path.exists(tree))
+        os.rename(f"{self.cluster.folder}/tree", tree)
+        self.wait_running("db")
+        self.assertEqual((self.text_of("db"), self.problems(*ROLLBACK_KINDS)), (text, []))
+
+
+class OlderServer(DisasterTest):
+    """A member of a cluster whose disks are set back, while a replica has later writes."""
+    pool = "data"
+
+    def setUp(self):
+        self.owner = self.start(3, {"cluster.healing_threshold": "600"})[2]
+
+    def set_back(self, config):
+        """Leaves the owner off, with its older disks. Returns the older text, the newer text and the server with the replica."""
+        older = self.launch("db", self.owner, config, self.pool)
+        self.sync("db")
+        put_back = self.copy_disks(self.owner, self.owner.dir, self.disk_of(self.owner))
+        newer = self.write("db")
+        holder, = self.sync("db")
+        self.asked = next(server for server in self.cluster.members if server not in (self.owner, holder))
+        put_back()
+        self.change_leader()
+        return older, newer, holder
+
+    def test_protected_instance_continues_from_its_newer_replica(self):
+        older, newer, holder = self.set_back(PROTECTED)
+        self.owner.start()
+        wait_for(lambda: self.shown("db")["location"] == holder.name, DEADLINE_S, 0.3)
+        self.wait_running("db")
+        self.assertEqual(self.running_texts(), [newer])
+        self.assertIn("were set back", self.wait_problem("failed_over")["cause"])
+        wait_for(lambda: "db-before-failover" in self.muster("undelete"), DEADLINE_S, 0.5)
+        self.muster("undelete", "db-before-failover")
+        self.assertEqual((self.text_of("db-before-failover"), self.problems(*ROLLBACK_KINDS)), (older, []))
+
+    def test_unprotected_instance_waits_for_the_promotion(self):
+        _, newer, holder = self.set_back(REPLICATED)
+        self.owner.start()
+        problem = self.wait_problem("replica_is_newer")
+        self.assertRegex(problem["cause"], f"replica on {holder.name} .* files on {self.owner.name} lack")
+        self.assertIn("lack", self.muster("replica", "sync", "db", code=1))
+        self.assertIn("older than its replica", self.error_of("POST", f"/1.0/instances/db?target={self.asked.name}", {"migration": True, "live": True}))
+        self.assertEqual(self.running_texts(), [])
+        self.muster(*problem["steps"][0]["command"].split()[1:])
+        self.assertEqual((self.running_texts(), self.problems(*ROLLBACK_KINDS)), ([newer], []))
+
+    def test_unreachable_replica_does_not_delay_the_start_and_is_kept_when_the_copies_have_diverged(self):
+        older, newer, holder = self.set_back(PROTECTED)
+        os.kill(holder.pid, signal.SIGSTOP)
+        self.owner.start()
+        self.assertEqual((self.wait_running("db"), self.running_texts()), (self.owner.name, [older]))
+        diverged = self.write("db")
+        self.act("db", "stop")
+        os.kill(holder.pid, signal.SIGCONT)
+        self.assertIn("writes of its own", self.wait_problem("replica_is_newer")["cause"])
+        time.sleep(10)  # two sync intervals
+        self.assertEqual(self.shown("db")["location"], self.owner.name)
+        self.assertIn(newer, run("grep", "-rh", "--include=text", "db:", f"{self.disk_of(holder)}/replicas"))
+        self.muster("accept-files", "db")
+        self.act("db", "start")
+        self.sync("db")
+        self.assertEqual((self.running_texts(), self.problems(*ROLLBACK_KINDS)), ([diverged], []))
+
+    def test_protected_instance_continues_from_its_replica_if_the_pool_is_older_than_the_instance(self):
+        put_back = self.copy_disks(self.owner, self.disk_of(self.owner))
+        text = self.launch("db", self.owner, PROTECTED, volume="logs")
+        holder, = self.sync("db")
+        put_back()
+        self.owner.start()
+        wait_for(lambda: self.shown("db")["location"] == holder.name, DEADLINE_S, 0.3)
+        self.wait_running("db")
+        self.assertEqual((self.text_of("db"), self.text_of(("data", "logs"))), (text, self.texts["data", "logs"]))
+        self.wait_no_problem(*ROLLBACK_KINDS)
+
+    def test_older_replica_is_brought_up_to_date_without_a_problem(self):
+        self.launch("db", self.owner, PROTECTED)
+        holder, = self.sync("db")
+        self.asked = self.owner
+        put_back = self.copy_disks(holder, self.disk_of(holder))
+        newer = self.write("db")
+        self.sync("db")
+        put_back()
+        self.cluster.restart(holder)
+        wait_for(lambda: self.asked.muster("replica", "sync", "db").returncode == 0, DEADLINE_S, 0.5)
+        self.assertIn(newer, run("grep", "-rh", "--include=text", "db:", f"{self.disk_of(holder)}/replicas"))
+        self.assertEqual(self.problems(*ROLLBACK_KINDS), [])
+
+    def test_power_cuts_and_recorded_restores_raise_no_problem(self):
+        self.launch("db", self.owner, PROTECTED, volume="logs")
+        self.api.done("POST", "/1.0/instances/db/snapshots", {"name": "first"})
+        for changes in (lambda: self.write("db"), lambda: self.api.done("PUT", "/1.0/instances/db", {"restore": "first"})):
+            self.sync("db")
+            changes()
+            self.owner.power_off()
+            self.cluster.restart(self.owner)
+            self.assertEqual(self.wait_running("db"), self.owner.name)
+        self.sync("db")
+        types = {one["type"] for one in self.api.get("/1.0/warnings?recursion=1").metadata}
+        self.assertEqual({one for one in types if "rollback" in one or "lacks" in one or "gone" in one}, set())
+
+
+class OlderBtrfsPool(DisasterTest):
+    def test_replica_of_snapshots_is_not_overwritten(self):
+        owner = self.start(3, {"cluster.healing_threshold": "600"})[2]
+        for server in self.cluster.members:
+            self.api.done("POST", f"/1.0/storage-pools?target={server.name}", {"name": "fast", "driver": "btrfs", "config": {"size": "512MiB"}})
+        self.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs"})
+        self.launch("db", owner, PROTECTED, "fast")
+        self.sync("db")
+        pool, image = f"{owner.dir}/storage-pools/fast", f"{owner.dir}/disks/fast.img"
+        owner.run("fsfreeze", "--freeze", pool)
+        run("cp", "--sparse=always", image, f"{image}.copy")
+        owner.run("fsfreeze", "--unfreeze", pool)
+        newer = self.write("db")
+        holder, = self.sync("db")
+        owner.power_off()
+        shutil.move(f"{image}.copy", image)
+        owner.start()
+        wait_for(lambda: self.shown("db")["location"] == holder.name, DEADLINE_S, 0.3)
+        self.wait_running("db")
+        self.assertEqual(self.running_texts(), [newer])
+
+
+if __name__ == "__main__":
+    unittest.main()

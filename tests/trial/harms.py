@@ -6,6 +6,8 @@ OUTAGE = {"member_down", "no_quorum", "voter_stalled", "failed_over", "failover_
           "restore_drill_failed", "bgp_session_down", "uplink_without_gateway"}
 FULL_DISK = OUTAGE | {"disk_full", "pool_full", "kept_files_at_risk", "kept_files_deleted", "instance_crashed", "job_failing",
                       "network_unavailable", "pool_unavailable", "devices_not_applied", "snapshot_failed"}
+ROLLBACK = {"files_set_back", "replica_is_newer", "rolled_back"}
+REPLACEMENT = {"promotion_awaited", "volume_promotion_awaited", "instance_files_missing", "files_missing", "files_unlisted"}
 FAULT_HARMS = {
     **dict.fromkeys(("power-cycle", "power-loss", "double-power-loss", "long-power-loss", "shutdown", "daemon-pause", "daemon-kill", "partition",
                      "slow-link", "upgrade"), OUTAGE),
@@ -19,6 +21,10 @@ EVACUATION = {"stopped_by_evacuation", "failover_impossible", "application_degra
 OPERATION_HARMS = {
     **dict.fromkeys(("member-evacuate", "member-restore", "member-remove"), EVACUATION),
     "member-lose": EVACUATION | {"promotion_awaited", "volume_promotion_awaited"},
+    "disaster-older-pools": ROLLBACK,
+    **dict.fromkeys(("disaster-older-records", "disaster-older-server"), ROLLBACK | REPLACEMENT | {"disk_outdated"}),
+    "disaster-damaged-log": {"raft_log_damaged"},
+    "disaster-lost-quorum": REPLACEMENT | {"member_left_out", "vault_paused"},
     "member-set-watchdog": {"watchdog_unavailable"},
     "failover-suspend": {"failover_suspended"},
     "project-restrict-to-group": {"failover_impossible", "application_degraded"},

@@ -14,6 +14,7 @@ FEATURES = sorted({feature for operation in OPERATIONS.values() for feature in o
 ORDINARY = "ordinary"  # marks a run without faults and harmful operations, which must send no message
 FEATURE_PROBABILITIES = {"networks": 0.8, "replicas": 0.75, "volumes": 0.75, "vms": 0.25, "vaults": 0.4, "host-names": 0.3, "recreation": 0.3,
                          "hard-power-cuts": 0.8}
+DISASTER_PROBABILITY = 0.12  # of a step
 
 
 class Draw(typing.NamedTuple):
@@ -76,7 +77,8 @@ def draw_plan(seed, step_count, features=None, upgrades=False):
     drawn = [feature for feature in FEATURES if rng.random() < FEATURE_PROBABILITIES.get(feature, 0.6)]
     plan = Plan(rng.choice((3, 3, 4, 5)), drawn if features is None else features, [])
     names = shuffled_forever(rng, [name for name, operation in sorted(OPERATIONS.items())
-                                   if operation.features <= set(plan.features) for _ in range(operation.weight)])
+                                   if operation.features <= set(plan.features) - {"disasters"} for _ in range(operation.weight)])
+    disasters = shuffled_forever(rng, sorted(name for name, operation in OPERATIONS.items() if "disasters" in operation.features))
     faults, fault_probability = shuffled_forever(rng, sorted(FAULTS) + ["power-loss"] * 2 * ("replicas" in plan.features)), rng.choice((0.15, 0.25, 0.4))
     while len(plan.steps) < step_count:
         focus = rng.randrange(1000)
@@ -87,6 +89,8 @@ def draw_plan(seed, step_count, features=None, upgrades=False):
         elif upgrades and len(plan.steps) < 4:  # the earlier release has known faults, so it only creates objects
             chosen = rng.choices([name for name, operation in sorted(OPERATIONS.items()) if operation.features <= set(plan.features)
                                   and name.removesuffix("-create") in ("instance", "snapshot", "volume", "pool", "acl", "record", "backup", "vault")], k=4)
+        elif "disasters" in plan.features and rng.random() < DISASTER_PROBABILITY:
+            chosen = [next(disasters)]
         elif rng.random() < fault_probability:
             chosen = [next(faults), *(next(names) for _ in range(rng.choice((0, 3, 6, 9))))]
         else:
@@ -100,7 +104,7 @@ def draw_plan(seed, step_count, features=None, upgrades=False):
 def ordinary_plan(seed, step_count, features=None):
     """Draws a plan without faults and harmful operations, with a rolling maintenance of all members in its middle."""
     drawn = draw_plan(seed, 1, features).features
-    harmful = {*FEATURE_HARMS, *(["recreation"] if "snapshots" in drawn else [])}  # an instance with snapshots is not recreated
+    harmful = {*FEATURE_HARMS, "disasters", *(["recreation"] if "snapshots" in drawn else [])}  # an instance with snapshots is not recreated
     if {"replicas", "volumes"} <= set(drawn):  # a volume that a copy shares, or that is in another pool, ends an instance's protection
         harmful.add("volumes" if seed % 2 else "replicas")
     plan = draw_plan(seed, 3 * step_count, sorted({*drawn, "members"} - harmful))

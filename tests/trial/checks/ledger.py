@@ -16,7 +16,8 @@ MISSES_MIN = 3  # a single reading can miss a replica while a sync renames direc
 SPARSE_FILE, SPARSE_KIB_MAX = "sparse", 2048
 # Operations whose names begin like this can turn replicas off, delete a disk and restore it, or remove a member with a replica.
 DISCARDING = ("replica-disable", "profile-", "application-undo", "instance-undelete", "volume-undelete", "vault-restore-deleted", "instance-refresh",
-              "instance-move-to-project", "snapshot-restore", "member-remove", "member-lose", "member-join")
+              "instance-move-to-project", "snapshot-restore", "member-remove", "member-lose", "member-join", "disaster-older-pools",
+              "disaster-older-server", "disaster-lost-quorum")
 
 
 class Replicated(typing.NamedTuple):

@@ -9,10 +9,10 @@ import tempfile
 from ..cluster import PUBLIC_LINK, PUBLIC_LINK_6
 
 # The member's own state, and the files that the manual says are kept for a time.
-KEPT_FILES = re.compile(r"(raft|state|maintenance|vault-cache|(.*/)?trash)(/|$)")
+KEPT_FILES = re.compile(r"(raft|state|before-(reset|recover|repair)[-0-9]*|maintenance|vault-cache|(.*/)?trash)(/|$)")
 PERMANENT_FILES = {
     "applied", "clock", "cluster.crt", "cluster.key", "data-dir", "guard", "identity", "incus.pid", "number", "running-clock", "server.crt", "server.key",
-    "kvm-has-worked", "set-back", "unix.socket", "begun/old-ones-are-noted", "guestapi/sock", "made/pool-4", "storage-pools/default/.muster-pool"}
+    "kvm-has-worked", "members", "set-back", "unix.socket", "begun/old-ones-are-noted", "guestapi/sock", "made/pool-4", "storage-pools/default/.muster-pool"}
 PERMANENT_FILES |= {f"{name}.new" for name in PERMANENT_FILES}  # a power cut can leave the temporary file, until the next write
 PERMANENT_FILES |= {f"usage/{period}{age}" for period in ("hour", "day", "week") for age in ("", ".old")}  # the member's usage history
 IMAGE_FILE = re.compile(r"image(s|-chunks)/[0-9a-f]{64}")
@@ -32,14 +32,20 @@ def files(server):
     def is_needed(image):
         return any(image.name.encode() in record.read_bytes() for above in (server.dir, image.parent.parent)
                    for record in pathlib.Path(above).glob("trash/*/record"))
+
+    def is_inherited(path):
+        """A disk that is not mounted yet may need an image from before a reset or a recovery."""
+        with contextlib.suppress(FileNotFoundError):
+            return os.lstat(path).st_ctime_ns <= os.stat(f"{server.dir}/set-back").st_mtime_ns
     for directory, subdirectories, names in os.walk(server.dir):
         relative = os.path.relpath(directory, server.dir)
         if KEPT_FILES.match(relative):
             subdirectories.clear()
         elif re.fullmatch(r"i\d+.*|[0-9a-f-]{32,}.*", os.path.basename(directory)) and not relative.startswith("backups/"):
             subdirectories.clear()
-            yield from [] if "/images/" in relative and is_needed(pathlib.Path(directory)) else [relative]
+            yield from [] if "/images/" in relative and (is_needed(pathlib.Path(directory)) or is_inherited(directory)) else [relative]
         else:
+            names = [name for name in names if not (IMAGE_FILE.fullmatch(f"{relative}/{name}") and is_inherited(f"{directory}/{name}"))]
             links = [name for name in subdirectories if os.path.islink(f"{directory}/{name}")]
             yield from {os.path.normpath(f"{relative}/{name}") for name in names + links} - PERMANENT_FILES
             yield from [relative] if re.fullmatch(r"networks/.*-net-.*|storage-pools/pool-\d+", relative) else []

@@ -1,2 +1,2 @@
 """The operations of the simulated users. Importing a module registers its operations."""
-from . import access, applications, cluster, common, data, images, instances, keys, maintenance, networks, storage, uplinks, vaults  # noqa: F401
+from . import access, applications, cluster, common, data, disasters, images, instances, keys, maintenance, networks, storage, uplinks, vaults  # noqa: F401

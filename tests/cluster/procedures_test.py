@@ -94,7 +94,8 @@ class LostQuorum(ProcedureTest):
             self.assertIn("here: term", self.follow("muster recover --dry-run", server))
         self.asked = choose(survivors)
         said = self.follow("muster recover --confirm-dead n2,n3", answers="yes\n", n2_n3=",".join(server.name for server in lost)) + self.warnings
-        self.assertEqual(set(re.findall(r"instance default/(\S+-n\d)", said.partition("Only the dead members")[2])), {f"plain-{server.name}" for server in lost})
+        given_up = said.partition("Only the dead members")[2]
+        self.assertEqual(set(re.findall(r"instance default/(\S+-n\d)", given_up)), {f"plain-{server.name}" for server in lost})
         self.follow("systemctl start muster")
         for server in survivors:
             if server is not self.asked:

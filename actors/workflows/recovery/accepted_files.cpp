@@ -43,6 +43,7 @@ std::vector<object> surviving_snapshots(const state_view& s, const object& held,
                                         const lost_one& found) {
   const auto recorded = s.all<Snapshot>(project_id{head_of(held).id.value});
   std::vector<Snapshot> candidates;
+  candidates.reserve(found.was.kept.size() + recorded.size());
   for (const auto& row : found.was.kept) candidates.push_back(std::get<Snapshot>(row));
   candidates.insert(are_files_newer(s, held, found) ? candidates.end() : candidates.begin(),
                     recorded.begin(), recorded.end());

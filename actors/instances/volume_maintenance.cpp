@@ -276,7 +276,9 @@ void record_volume(const state_view& s, const std::string& data_dir, const volum
   const volumes::place files{data_dir, state::pool_name(s, v), v.uuid};
   const auto before = noted;
   note_record(s, v, files.directory(), noted);
-  if (noted != before) claim_directories(s, v, files);
+  if (noted == before) return;
+  claim_directories(s, v, files);
+  storage::note_recorded_index(data_dir, noted.value);
 }
 
 void ask_for_moved_volumes(const std::shared_ptr<const instances_settings>& with,

@@ -131,6 +131,12 @@ bool lacks_files(const instance& i) {
 void add_member_steps(const state_view& s, problem& p) {
   if (p.is.of == kind::member_left_out) add_rejoin_steps(s, p);
   if (p.is.of == kind::instance_files_missing) add_file_steps(s, p);
+  if (p.is.of == kind::files_set_back && p.is.about.where == table::volume &&
+      !s.all<volume_replica>(project_id{p.is.about.id.value}).empty())
+    p.steps.push_back(
+        {"To continue from the volume's replica instead, run",
+         "muster replica promote " + shell_word(p.name) +
+             (p.project == default_project ? "" : " --project " + shell_word(p.project))});
   if (p.is.of == kind::member_unstable &&
       s.row<member>({}, {p.is.location.value}).value_or(member{}).state != member_state::evacuated)
     p.steps.push_back({"While it is online, move its instances away",

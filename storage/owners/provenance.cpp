@@ -2,6 +2,7 @@
 
 #include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
+#include "storage/threads/resource_lock.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -17,6 +18,7 @@ namespace fs = std::filesystem;
 namespace {
 
 constexpr const char* legacy_done_file = "/old-ones-are-noted";
+constexpr const char* recorded_index_file = "/recorded-index";
 /// The suffix that a directory has while it is filled, before it is moved into place.
 constexpr const char* incoming_suffix = ".coming";
 constexpr std::size_t provenance_bytes_max = 1u << 20;
@@ -53,6 +55,20 @@ std::string text_of(const provenance& what) {
   return text;
 }
 
+std::string recorded_index_path(const std::string& data_dir) {
+  return data_dir + paths::provenance + recorded_index_file;
+}
+
+/// Returns 0 if no index was noted in the current lineage.
+std::uint64_t load_recorded_index(const std::string& data_dir) {
+  const auto text = read_file(recorded_index_path(data_dir), 4096);
+  std::istringstream words(text ? *text : "");
+  std::uint64_t index = 0;
+  std::string lineage_id;
+  words >> index >> lineage_id;
+  return lineage_id == lineage_id_of(data_dir) ? index : 0;
+}
+
 }  // namespace
 
 status begin_new_lineage(const std::string& data_dir) {
@@ -68,6 +84,18 @@ std::string lineage_id_of(const std::string& data_dir) {
   const auto text = read_file(data_dir + paths::lineage, 4096);
   if (!text || !text->starts_with(lineage_label)) return {};
   return text->substr(lineage_label.size(), text->find('\n') - lineage_label.size());
+}
+
+void note_recorded_index(const std::string& data_dir, std::uint64_t index) {
+  const auto path = recorded_index_path(data_dir);
+  const resource_lock alone(lock_kind::record_file, path, brief_lock_timeout);
+  if (alone && index > load_recorded_index(data_dir))
+    ignore_error(write_file_durably(path, std::to_string(index) + " " + lineage_id_of(data_dir)),
+                 "the next change of a record tries again, and a full disk has its own problem");
+}
+
+bool has_provenance_beyond(const std::string& data_dir, std::uint64_t last_index) {
+  return load_recorded_index(data_dir) > last_index;
 }
 
 std::optional<provenance> load_provenance(const std::string& data_dir,

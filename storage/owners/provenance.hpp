@@ -1,6 +1,7 @@
 #pragma once
 #include "schemas/basic/result.hpp"
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -17,6 +18,12 @@ status begin_new_lineage(const std::string& data_dir);
 /// Returns the id of the current lineage, which is the period since the last restore, recovery,
 /// reset or join. Returns an empty string for the first lineage, or if the id was discarded.
 std::string lineage_id_of(const std::string& data_dir);
+
+/// Notes that a directory with a provenance file has had a record at this index of the Raft log.
+void note_recorded_index(const std::string& data_dir, std::uint64_t index);
+/// Returns whether a log that ends at `last_index` is older than the provenance files. Those files
+/// would then give up directories whose records were never deleted.
+bool has_provenance_beyond(const std::string& data_dir, std::uint64_t last_index);
 
 /// The content of the provenance file DIR/begun/NAME. The file shows that this server created the
 /// directory NAME of an instance or volume, or had a record for it, and exists until the directory

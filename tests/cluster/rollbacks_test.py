@@ -78,6 +78,24 @@ class OlderRecords(DisasterTest):
         self.assertEqual({disk: self.text_of(disk) for disk in self.texts}, self.texts)
         self.wait_no_problem("files_unlisted", *ROLLBACK_KINDS)
 
+    def test_later_volume_stays_if_only_the_database_is_set_back(self):
+        self.server.kill(signal.SIGTERM)
+        database = [os.path.join(self.server.dir, name) for name in ("raft", "state", "applied")]
+        os.mkdir(copy := self.server.dir + ".database")
+        run("cp", "-a", *database, copy)
+        self.server.start().wait_ready()
+        self.create_volume("logs", self.server)
+        text = self.texts["data", "logs"]
+        wait_for(lambda: os.path.exists(f"{self.server.dir}/begun/recorded-index"), DEADLINE_S)
+        self.server.power_off()
+        run("rm", "-r", *database)
+        run("cp", "-a", f"{copy}/.", self.server.dir)
+        self.server.power_on()
+        self.assertIn("storage volume default/logs", self.wait_problem("files_unlisted")["cause"])
+        time.sleep(CLEANUP_S)
+        self.recover_files(self.server)
+        self.assertEqual(self.text_of(("data", "logs")), text)
+
     def test_instance_that_has_moved_to_another_pool_does_not_start_from_its_old_files(self):
         self.launch("db", self.server, pool="default")
         self.act("db", "restart")
@@ -166,6 +184,42 @@ class OlderServer(DisasterTest):
         wait_for(lambda: "db-before-failover" in self.muster("undelete"), DEADLINE_S, 0.5)
         self.muster("undelete", "db-before-failover")
         self.assertEqual((self.text_of("db-before-failover"), self.problems(*ROLLBACK_KINDS)), (older, []))
+
+    def set_back_volume(self, before_rollback):
+        """Starts the owner with an older pool. Returns the newer text of the volume, which only the replica has."""
+        self.launch("db", self.owner, REPLICATED, volume="logs")
+        self.sync("db")
+        put_back = self.copy_disks(self.owner, self.disk_of(self.owner))
+        newer = self.write_volume("logs")
+        self.sync("db")
+        before_rollback()
+        put_back()
+        self.cluster.restart(self.owner)
+        return newer
+
+    def detach_volume(self):
+        self.incus("config", "device", "remove", "db", "data")
+
+    def promote_held_volume(self):
+        problem, = wait_for(lambda: [one for one in self.problems("files_set_back") if "data/logs" in one["steps"][0]["command"]], DEADLINE_S, 0.3)
+        self.assertEqual(problem["steps"][1]["command"], "muster replica promote data/logs")
+        self.muster("replica", "promote", "data/logs")
+        return self.text_of(("data", "logs"))
+
+    def test_volume_that_was_detached_before_the_rollback_waits_for_its_newer_replica(self):
+        def detach():
+            link, = glob.glob(f"{self.disk_of(self.owner)}/custom/*/position")
+            before = os.readlink(link)
+            self.detach_volume()
+            wait_for(lambda: os.readlink(link) != before, DEADLINE_S)
+            self.wait_until_idle(self.owner)
+        self.assertEqual(self.set_back_volume(detach), self.promote_held_volume())
+
+    def test_volume_that_is_detached_from_a_held_instance_waits_for_its_newer_replica(self):
+        newer = self.set_back_volume(lambda: None)
+        self.wait_problem("replica_is_newer")
+        self.detach_volume()
+        self.assertEqual(self.promote_held_volume(), newer)
 
     def test_unprotected_instance_waits_for_the_promotion(self):
         _, newer, holder = self.set_back(REPLICATED)

@@ -4,6 +4,7 @@
 #include "schemas/basic/log_lines.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/log/log_salvage.hpp"
+#include "storage/owners/provenance.hpp"
 #include "storage/snapshots/snapshot_files.hpp"
 
 #include <filesystem>
@@ -121,6 +122,17 @@ status replace_damaged_stores(const std::string& data_dir, const member_stores& 
   return found.state ? ok() : replace_damaged_state(data_dir, kept, found.state_damage);
 }
 
+/// Keeps the directories that were created after an older copy of the only voter's log was made.
+/// Any other member gets their records back from the leader.
+result<member_stores> keep_later_directories(const std::string& data_dir, member_id self,
+                                             member_stores stores) {
+  const auto& start = stores.plan.start;
+  if (is_only_voter(start, self) &&
+      storage::has_provenance_beyond(data_dir, last_index_of(start.snapshot, start.entries).value))
+    MUSTER_TRY(storage::begin_new_lineage(data_dir));
+  return stores;
+}
+
 }  // namespace
 
 result<member_stores> inspect_stores(const std::string& data_dir, const storage::identity& who,
@@ -147,7 +159,9 @@ result<member_stores> open_member_stores(const std::string& data_dir, const stor
                                          rocksdb::Env* env) {
   {
     auto found = inspect_stores(data_dir, who, env);
-    if (!found || (found->log && found->state)) return found;
+    MUSTER_TRY(found);
+    if (found->log && found->state)
+      return keep_later_directories(data_dir, who.member, *std::move(found));
     if (const auto replaced = replace_damaged_stores(data_dir, *found); !replaced)
       return fail(errc::refused,
                   "Failed to set the damaged Raft log or state of this member aside: " +

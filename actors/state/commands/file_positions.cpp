@@ -10,9 +10,12 @@
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/state/volume_owners.hpp"
 #include "actors/state/volumes.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/file_positions.hpp"
 #include "schemas/problems/warning_types.hpp"
+#include "schemas/row_scopes.hpp"
+#include "schemas/volume_replicas.hpp"
 
 #include <algorithm>
 
@@ -113,6 +116,28 @@ void forget_file_fault(transaction& tx, const object& row) {
   if (!stored) return;
   tx.put(file_position{.head = stored->head, .position = stored->position});
   settle_file_warnings(tx, key_of(row));
+}
+
+void advance_detached_volumes(transaction& tx, const instance& old, const instance* next) {
+  if (!position_of(tx, old) ||
+      (next && next->devices == old.devices && next->profiles == old.profiles))
+    return;
+  const auto newer = position_of(tx, old)->newer_replicas;
+  const auto attached = next ? volumes_of(tx, *next) : std::vector<attached_volume>{};
+  for (const auto& v : volumes_of(tx, old)) {
+    const auto id = v.row.head.id;
+    if (std::ranges::any_of(attached, [&](const auto& one) { return one.row.head.id == id; }) ||
+        tx.all<volume_replica>(within(v.row)).empty())
+      continue;
+    tx.put(v.row);  // the owner advances the position after each change of the record
+    if (std::ranges::none_of(newer,
+                             [&](member_id on) { return replica_on(tx, id, on).has_value(); }))
+      continue;
+    // The owner finds its files behind this position, and holds the volume.
+    auto stored = current_position(tx, v.row);
+    ++stored.position;
+    tx.put(stored);
+  }
 }
 
 bool may_yield_to_replica(const state_view& s, const instance& i) {

@@ -1,4 +1,5 @@
 #include "actors/state/commands/drills.hpp"
+#include "actors/state/commands/file_positions.hpp"
 #include "actors/state/commands/first_use.hpp"
 #include "actors/state/commands/notifications.hpp"
 #include "actors/state/commands/protection.hpp"
@@ -217,6 +218,7 @@ outcome handle(transaction& tx, const requestor& who, const replace_object& b) {
   if (auto* i = std::get_if<instance>(&next)) {
     resolve_origin(tx, &std::get<instance>(*old), *i);
     record_volume_owners(tx, &std::get<instance>(*old), *i, device_source::request);
+    advance_detached_volumes(tx, std::get<instance>(*old), i);
     if (i->wanted != power::stopped) record_first_use(tx, *i);
   }
   if (std::holds_alternative<project>(next)) settle_default_profile(tx, old.get(), next);
@@ -247,8 +249,10 @@ outcome handle(transaction& tx, const requestor& who, const erase_object& b) {
   if (auto may = check_network_deletion(tx, who, *row); !may) return refuse(may.error());
   emit_for(tx, who, *row, "deleted");
   if (const auto* grant = std::get_if<access_grant>(row.get())) emit_grant_reset(tx, who, *grant);
-  if (const auto* i = std::get_if<instance>(row.get()))
+  if (const auto* i = std::get_if<instance>(row.get())) {
     for (const auto& v : volumes_deleted_with(tx, *i)) erase_kept_volume(tx, v);
+    advance_detached_volumes(tx, *i, nullptr);
+  }
   for (const auto& one : dependent_snapshots_of(tx, *row)) {
     emit_for(tx, who, one, "deleted");
     tx.erase(key_of(one));

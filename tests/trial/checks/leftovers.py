@@ -12,7 +12,8 @@ from ..cluster import PUBLIC_LINK, PUBLIC_LINK_6
 KEPT_FILES = re.compile(r"(raft|state|before-(reset|recover|repair)[-0-9]*|maintenance|vault-cache|(.*/)?trash)(/|$)")
 PERMANENT_FILES = {
     "applied", "clock", "cluster.crt", "cluster.key", "data-dir", "guard", "identity", "incus.pid", "number", "running-clock", "server.crt", "server.key",
-    "kvm-has-worked", "members", "set-back", "unix.socket", "begun/old-ones-are-noted", "guestapi/sock", "made/pool-4", "storage-pools/default/.muster-pool"}
+    "kvm-has-worked", "members", "set-back", "unix.socket", "begun/old-ones-are-noted", "begun/recorded-index",
+    "guestapi/sock", "made/pool-4", "storage-pools/default/.muster-pool"}
 PERMANENT_FILES |= {f"{name}.new" for name in PERMANENT_FILES}  # a power cut can leave the temporary file, until the next write
 PERMANENT_FILES |= {f"usage/{period}{age}" for period in ("hour", "day", "week") for age in ("", ".old")}  # the member's usage history
 IMAGE_FILE = re.compile(r"image(s|-chunks)/[0-9a-f]{64}")

@@ -1,5 +1,6 @@
 #include "actors/replicas/call_handlers.hpp"
 
+#include "actors/instances/recovery/file_comparison.hpp"
 #include "actors/replicas/base_images.hpp"
 #include "actors/replicas/replica_checks.hpp"
 #include "actors/replicas/stored_replicas.hpp"
@@ -111,6 +112,15 @@ status serve(const context& ctx, const incoming& from, const calls::compare_repl
   return fail(errc::not_found, "Cluster member not found");
 }
 
+result<calls::find_later_files::reply> serve(const context& ctx, const incoming&,
+                                             const calls::find_later_files& r) {
+  const auto i = find_instance(ctx, r.of);
+  MUSTER_TRY(i);
+  return calls::find_later_files::reply{
+      instances::find_files_after_lost_move(*i, ctx.server().self(), ctx.server().data_dir())
+          .has_value()};
+}
+
 }  // namespace
 
 result<instance> find_arriving(const context& ctx, const rpc::object_ref& of,
@@ -123,7 +133,8 @@ result<instance> find_arriving(const context& ctx, const rpc::object_ref& of,
 void add_call_handlers(rpc::handlers& calls, const context& ctx) {
   calls.on_each<calls::ensure_image, calls::receive_image, calls::describe_replica,
                 calls::receive_sync, calls::list_replica, calls::open_replica,
-                calls::confirm_replicas, calls::prepare_failover, calls::compare_replica>(
+                calls::confirm_replicas, calls::prepare_failover, calls::compare_replica,
+                calls::find_later_files>(
       [&ctx](const incoming& from, const auto& request) { return serve(ctx, from, request); });
 }
 

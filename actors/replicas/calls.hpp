@@ -92,5 +92,12 @@ struct compare_replica {
   std::uint64_t number = 0;
   std::uint64_t age_ms = 0;
 };
+/// Asks whether the member has files of a later generation than the instance's record names.
+struct find_later_files {
+  struct reply {
+    bool exist = false;
+  };
+  rpc::object_ref of{};
+};
 
 }  // namespace muster::replicas::calls

@@ -78,6 +78,25 @@ class OlderRecords(DisasterTest):
         self.assertEqual({disk: self.text_of(disk) for disk in self.texts}, self.texts)
         self.wait_no_problem("files_unlisted", *ROLLBACK_KINDS)
 
+    def test_accepted_instances_get_their_volumes_under_the_later_names(self):
+        self.launch("db", self.server, volume="logs")
+        self.launch("web", self.server, volume="www")
+        put_back = self.copy_records()
+        self.incus("stop", "-f", "db", "web")
+        for line in ("rename data www www2", "detach data logs db", "rename data logs logs-old"):
+            self.incus("storage", "volume", *line.split())
+        retired = self.texts["data", "logs"]
+        self.create_volume("logs", self.server)
+        self.incus("storage", "volume", "attach", "data", "logs", "db", "data", "/data")
+        self.incus("start", "db", "web")
+        self.wait_until_idle(self.server)
+        self.boot_from(put_back)
+        wait_for(lambda: len(self.problems("files_set_back")) >= 3, DEADLINE_S, 0.3)
+        for name, volume in (("db", "logs"), ("web", "www")):
+            self.muster("accept-files", name)
+            self.assertIn(self.texts["data", volume], self.incus("exec", name, "--", "cat", "/data/text"))
+        self.assertEqual((self.text_of(("data", "logs-old")), self.problems("files_set_back", "files_missing")), (retired, []))
+
     def test_later_volume_stays_if_only_the_database_is_set_back(self):
         self.server.kill(signal.SIGTERM)
         database = [os.path.join(self.server.dir, name) for name in ("raft", "state", "applied")]
@@ -285,6 +304,47 @@ class OlderServer(DisasterTest):
         self.sync("db")
         types = {one["type"] for one in self.api.get("/1.0/warnings?recursion=1").metadata}
         self.assertEqual({one for one in types if "rollback" in one or "lacks" in one or "gone" in one}, set())
+
+
+class LostMove(DisasterTest):
+    """All members get older records, from before a protected instance moved away from its outdated replica."""
+
+    def setUp(self):
+        servers = self.start(3, {"cluster.healing_threshold": "600", "cluster.offline_threshold": "11"})
+        self.launch("db", servers[2], PROTECTED, volume="logs")
+        self.holder, = self.sync("db")
+        self.asked, = (server for server in servers[:2] if server is not self.holder)
+        put_backs = [self.copy_disks(server, server.dir) for server in servers]
+        self.holder.power_off()
+        self.cluster.leader([self.asked, servers[2]])
+        for line in ("stop -f db", f"move db --target {self.asked.name}", "start db"):
+            self.incus(*line.split())
+        self.newest = self.write("db"), self.write_volume("logs")
+        self.wait_until_idle(self.asked)
+        wait_for(lambda: not glob.glob(f"{self.disk_of(servers[2])}/containers/*/upper"), DEADLINE_S)
+        for server in servers:
+            server.power_off()
+        for put_back in put_backs:
+            put_back()
+
+    def test_instance_continues_on_the_member_that_it_moved_to(self):
+        for server in self.cluster.members:
+            server.start()
+        self.asked.wait_ready()
+        self.assertIn("before the instance moved", self.wait_problem("rolled_back")["cause"])
+        self.assertEqual((self.wait_running("db"), self.text_of("db"), self.text_of(("data", "logs"))), (self.asked.name, *self.newest))
+
+    def test_files_on_a_member_that_returns_after_the_promotion_are_offered(self):
+        later, self.asked = self.asked, self.holder
+        for server in self.cluster.members:
+            if server is not later:
+                server.start()
+        self.asked.wait_ready()
+        self.wait_problem("failed_over")
+        later.start().wait_ready()
+        self.assertIn("instance default/db-before-failover", self.wait_problem("files_unlisted")["cause"])
+        self.recover_files(later)
+        self.assertEqual((self.text_of("db-before-failover"), self.text_of(("data", "logs-before-failover"))), self.newest)
 
 
 class OlderBtrfsPool(DisasterTest):

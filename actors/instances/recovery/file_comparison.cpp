@@ -169,4 +169,16 @@ std::optional<pool_directory_entry> find_later_generation(const instance& i,
   return latest;
 }
 
+std::optional<lost_one> find_files_after_lost_move(const instance& i, member_id self,
+                                                   const std::string& data_dir) {
+  const auto later = find_later_generation(i, data_dir);
+  if (!later) return std::nullopt;
+  const auto who = load_container_identity(later->directory);
+  auto was = read_last_record(later->directory);
+  const auto* used = who && was ? std::get_if<instance>(&was->row) : nullptr;
+  // The files of an aborted move have the next generation too, but never had a record.
+  if (!used || used->owner != self || used->generation <= i.generation) return std::nullopt;
+  return lost_one{later->pool, later->directory, *who, *std::move(was)};
+}
+
 }  // namespace muster::instances

@@ -1,5 +1,6 @@
 #pragma once
 #include "schemas/state_view.hpp"
+#include "storage/instances/inventory.hpp"
 
 /// Compares the files of an instance or volume on this member with the object's record.
 namespace muster::instances {
@@ -32,5 +33,8 @@ struct pool_directory_entry {
 /// this member. A move to another pool leaves them if the records are set back afterwards.
 std::optional<pool_directory_entry> find_later_generation(const instance& i,
                                                           const std::string& data_dir);
+/// Returns the files that this member has used since a move or failover that the records lack.
+std::optional<lost_one> find_files_after_lost_move(const instance& i, member_id self,
+                                                   const std::string& data_dir);
 
 }  // namespace muster::instances

@@ -210,6 +210,15 @@ last_record current_record(const state_view& s, const object& row) {
   return now;
 }
 
+bool is_abandoned_branch(const state_view& s, const lost_one& found) {
+  const auto* was = std::get_if<instance>(&found.was.row);
+  const auto now = was ? s.row<instance>(was->head.project, was->head.id) : std::nullopt;
+  return now && now->uuid == found.who.instance && now->generation == found.who.generation &&
+         now->generation == was->generation && now->owner != was->owner &&
+         std::ranges::contains(now->lost, now->generation - 1) && !awaits_promotion(*now) &&
+         now->status != instance_status::error && s.row<member>({}, {was->owner.value});
+}
+
 std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir) {
   const auto volumes = volumes_known(s);
   const auto is_known = [&](const fs::path& directory, const container_identity& who, table what) {
@@ -218,7 +227,10 @@ std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir
     // In a shared pool, the files have gone with the record.
     const bool is_own = storage::is_created_here(data_dir, directory, who.birth) ||
                         storage::shared_pool_at(directory.parent_path());
-    return has_record(s, container_of_name(name), who, is_own);
+    if (!has_record(s, container_of_name(name), who, is_own)) return false;
+    if (storage::shared_pool_at(directory.parent_path())) return true;
+    auto was = read_last_record(directory);
+    return !was || !is_abandoned_branch(s, {{}, directory, who, *std::move(was)});
   };
   auto all = find_stored_objects(data_dir, pool_names(s), is_known);
   // Under its old name, a move of the instance to this member would attach the outdated copy.
@@ -226,7 +238,7 @@ std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir
     if (auto* v = std::get_if<volume>(&one.was.row); v && has_successor(s, *v))
       set_apart(*v, failover_suffix);
   for (auto& one : all) {
-    if (!has_failed_over(s, one)) continue;
+    if (!has_failed_over(s, one) && !is_abandoned_branch(s, one)) continue;
     deleted_one left{.what = std::move(one), .is_left_behind = true};
     set_apart(std::get<instance>(left.what.was.row), failover_suffix);
     set_volumes_apart(s, left);

@@ -19,6 +19,10 @@ last_record current_record(const state_view& s, const object& row);
 /// the records say that their files are lost.
 std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir);
 
+/// Returns whether the files are from a move that the records lack, while the instance has got the
+/// same generation again on another member.
+bool is_abandoned_branch(const state_view& s, const lost_one& found);
+
 /// A directory of an instance or volume that has no record and cannot be recovered.
 struct unusable_directory {
   std::string pool;

@@ -80,9 +80,10 @@ instance with_accepted_files(const instance& old, const instance& found) {
   return next;
 }
 
+/// The devices of instances keep their names for the volume: after a later rename, the instance's
+/// own files have the later devices.
 volume with_accepted_files(const volume& old, volume found) {
   found.head = old.head;
-  found.name = old.name;
   found.depends_on = old.depends_on;
   return found;
 }

@@ -209,6 +209,16 @@ status accept_if_held(const context& ctx, const caller& by, const row_key& key,
   return accept_found_files(ctx, by, *row, *found, replicas);
 }
 
+/// Accepts the newer files of the held instance's volumes. A volume may have been renamed since,
+/// and the newer devices must find each volume under its later name.
+status accept_newer_volumes(const context& ctx, const caller& by, const state_view& s,
+                            const instance& held, replica_rank replicas) {
+  for (const auto& v : volumes_of(s, held))
+    if (v.row.owner == ctx.server().self() && fault_of(s, v.row) == file_fault::newer)
+      MUSTER_TRY(accept_if_held(ctx, by, key_of(v.row), replicas));
+  return ok();
+}
+
 }  // namespace
 
 status accept_own_files(const context& ctx, const caller& by, const row_key& of,
@@ -221,7 +231,10 @@ status accept_own_files(const context& ctx, const caller& by, const row_key& of,
   if (i ? check_nothing_held(*read->state, *i).ok() : check_not_held(*read->state, *row).ok())
     return fail(errc::bad_request, "The files of " + in_quotes(name_of(*row)) +
                                        " match the cluster's record: there is nothing to accept");
-  if (i) recover_volumes_named_by(ctx, by, *i);
+  if (i) MUSTER_TRY(accept_newer_volumes(ctx, by, *read->state, *i, replicas));
+  // Newer files have their own devices, whose volumes are recovered when the files are accepted.
+  if (i && fault_of(*read->state, *row) != file_fault::newer)
+    MUSTER_TRY(recover_volumes_named_by(ctx, by, *i));
   MUSTER_TRY(accept_if_held(ctx, by, of, replicas));
   const auto s = ctx.server().local_view();
   const auto now = i ? s->row<instance>(of.project, of.id) : std::nullopt;
@@ -264,7 +277,9 @@ status accept_found_files(const context& ctx, const caller& by, const object& he
   wanted.was.in = s->row<project>({}, {head_of(held).project.value}).value_or(found.was.in);
   if (const auto missing = missing_for(*s, wanted); !missing.empty())
     return fail(errc::refused, missing.front() + " is missing: create it first");
-  recover_volumes_named_by(ctx, by, std::get<instance>(wanted.was.row));
+  MUSTER_TRY(accept_newer_volumes(ctx, by, *s, std::get<instance>(held), replicas));
+  // Otherwise the instance would start with another volume of the same name.
+  MUSTER_TRY(recover_volumes_named_by(ctx, by, std::get<instance>(wanted.was.row)));
   MUSTER_TRY(record_missing_volumes(ctx, by, std::get<instance>(wanted.was.row)));
   const auto accept = [&ctx, by, key = key_of(held), found, replicas] {
     return accept_instance(ctx, by, key, found, replicas);

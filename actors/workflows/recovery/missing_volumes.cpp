@@ -34,25 +34,33 @@ std::vector<named_volume> volumes_in_devices(const device_map& devices) {
 
 }  // namespace
 
-void recover_volumes_named_by(const context& ctx, const caller& by, const instance& i) {
+status recover_volumes_named_by(const context& ctx, const caller& by, const instance& i) {
   const auto s = ctx.server().local_view();
   const auto wanted = volumes_in_devices(expand(*s, i).devices);
-  if (wanted.empty()) return;
+  if (wanted.empty()) return ok();
   const auto home = project_name(*s, home_of(*s, i.head.project, "storage.volumes"));
   const auto uuid = s->only<cluster>().value_or(cluster{}).uuid;
   auto found = instances::find_lost(*s, ctx.server().data_dir());
   std::ranges::stable_sort(found, std::greater{}, [](const instances::lost_one& one) {
     return head_of(one.was.row).modified;
   });
+  auto outcome = ok();
   for (const auto& v : wanted) {
     const auto newest = std::ranges::find_if(found, [&](const instances::lost_one& one) {
       return table_of(one.was.row) == table::volume && one.who.cluster == uuid &&
              one.pool == v.pool && name_of(one.was.row) == v.name && one.was.in.name == home;
     });
-    if (newest != found.end())
-      warn_on_error(recover_lost(ctx, by, *ctx.server().local_view(), *newest),
-                    "Failed to recover the storage volume " + v.name + " of instance " + i.name);
+    if (newest == found.end()) continue;
+    const auto namesake = state::find_volume(*s, home_of(*s, i.head.project, "storage.volumes"),
+                                             v.pool, ctx.server().self(), v.name);
+    if (namesake && namesake->head.id > head_of(newest->was.row).id &&
+        !has_lost_files(*s, *namesake))
+      continue;  // the files are those of an earlier volume
+    if (const auto done = recover_lost(ctx, by, *ctx.server().local_view(), *newest); !done)
+      outcome =
+          done.context("Failed to recover the storage volume " + v.name + " of instance " + i.name);
   }
+  return outcome;
 }
 
 status record_missing_volumes(const context& ctx, const caller& by, const instance& i) {

@@ -5,9 +5,9 @@
 /// caller holds the lock of `begin_recovery`.
 namespace muster::workflows {
 
-/// Recovers those of the volumes whose files lie on this member without a record, and logs
-/// failures.
-void recover_volumes_named_by(const context& ctx, const caller& by, const instance& i);
+/// Recovers those of the volumes whose files lie on this member without a record.
+/// Returns the last failure.
+status recover_volumes_named_by(const context& ctx, const caller& by, const instance& i);
 /// Creates a record without files for each volume that this member does not have. The instance can
 /// then be recovered, and does not start until the volume is restored or detached.
 status record_missing_volumes(const context& ctx, const caller& by, const instance& i);

@@ -1,7 +1,10 @@
 #include "actors/workflows/recovery/rollback_resolver.hpp"
 
+#include "actors/instances/recovery/file_comparison.hpp"
 #include "actors/reconcile/job_failures.hpp"
+#include "actors/replicas/calls.hpp"
 #include "actors/replicas/replica_checks.hpp"
+#include "actors/state/commands/file_positions.hpp"
 #include "actors/state/healing_conditions.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/members/healing.hpp"
@@ -15,10 +18,13 @@
 #include "schemas/only_copies.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/replica_policy.hpp"
+#include "storage/identity.hpp"
+#include "storage/instances/trash.hpp"
 #include "storage/owners/hanging_pools.hpp"
 #include "storage/owners/provenance.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace muster::workflows {
 
@@ -57,8 +63,54 @@ status continue_from_files(const context& ctx, const state_view& s, const instan
   return accepted;
 }
 
+bool is_recorded_as_down(const state_view& s, member_id id) {
+  return s.row<member_standing>({}, {id.value}).value_or(member_standing{}).is_offline;
+}
+
+/// Returns whether the instance may have moved to another member in the lost part of the records.
+/// That member then continues from its own files. A member that is still starting is waited for.
+bool may_have_moved(const context& ctx, const state_view& s, const instance& i) {
+  std::vector<member> asked;
+  for (auto& m : s.all<member>()) {
+    if (m.id() == i.owner || m.is_witness || is_lost(m)) continue;
+    if (ctx.online().contains(m.id()))
+      asked.push_back(std::move(m));
+    else if (has_lost_files(s, i) && !is_recorded_as_down(s, m.id()))
+      return true;
+  }
+  const auto said = ctx.peers().query_each(
+      asked, [&](const member&) { return replicas::calls::find_later_files{rpc::ref_of(i)}; },
+      std::chrono::seconds(2));
+  return std::ranges::any_of(said, [](const auto& one) { return one && one->exist; });
+}
+
+/// Takes over an instance that its recorded owner holds, if it has moved to this member since.
+status continue_after_lost_move(const context& ctx, const instance& held) {
+  const auto find = [&](const instance& i) {
+    return instances::find_files_after_lost_move(i, ctx.server().self(), ctx.server().data_dir());
+  };
+  if (!find(held)) return ok();
+  const auto alone = begin_recovery();
+  MUSTER_TRY(alone);
+  const auto read = ctx.server().read(node::freshness::strict);
+  MUSTER_TRY(read);
+  const auto i = read->state->row<instance>(held.head.project, held.head.id);
+  const auto found = i && state::may_yield_to_replica(*read->state, *i) ? find(*i) : std::nullopt;
+  if (!found) return ok();
+  const auto by = internal_caller("rollback");
+  MUSTER_TRY(accept_found_files(ctx, by, *i, *found, replica_rank::kept));
+  MUSTER_TRY(ctx.submit(
+      by, raise_warning{warning_type::rolled_back, ctx.server().self(), key_of(*i),
+                        "The cluster's records were set back to a time before the instance moved. "
+                        "The instance has continued from its files in " +
+                            found->folder,
+                        severity::high, true}));
+  return ok();
+}
+
 /// Does nothing while the newest copy is unknown, or if an operator has to choose.
 status resolve_rollback(const context& ctx, const instance& held) {
+  if (held.owner != ctx.server().self()) return continue_after_lost_move(ctx, held);
   const auto before = ctx.server().local_view();
   const bool has_files = !has_lost_files(*before, held);
   const auto unasked =
@@ -71,6 +123,7 @@ status resolve_rollback(const context& ctx, const instance& held) {
   if (!i || i->generation != held.generation || check_nothing_held(s, *i)) return ok();
   const auto recorded = position_of(s, *i).value_or(file_position{});
   const bool is_ahead = has_file_fault(s, *i, file_fault::newer);
+  if (!is_ahead && may_have_moved(ctx, s, *i)) return ok();
   if (!recorded.newer_replicas.empty())
     return recorded.has_diverged || is_ahead
                ? ok()
@@ -78,28 +131,29 @@ status resolve_rollback(const context& ctx, const instance& held) {
   if (!is_ahead && has_file_fault(s, *i, file_fault::missing))
     return promote_newest_replica(ctx, *i, i->holders);
   // A member that is starting, too, may have a newer replica.
-  const auto is_down = [&](member_id id) {
-    return s.row<member_standing>({}, {id.value}).value_or(member_standing{}).is_offline;
-  };
+  const auto is_down = [&](member_id id) { return is_recorded_as_down(s, id); };
   if (!is_ahead &&
       (!has_file_fault(s, *i, file_fault::older) || !std::ranges::all_of(*unasked, is_down)))
     return ok();
   return continue_from_files(ctx, s, *i);
 }
 
-std::vector<instance> protected_and_held(const state_view& s, member_id self) {
+std::vector<instance> protected_and_held(const state_view& s) {
   const auto is_about_files = [&](const warning& w) {
-    return w.location == self &&
+    return w.status != warning_status::resolved &&
            (w.type == warning_type::files_set_back || w.type == warning_type::files_missing ||
             w.type == warning_type::replica_is_newer);
   };
-  if (std::ranges::none_of(s.all<warning>(), is_about_files) || fence::is_failover_suspended(s))
-    return {};
-  auto all = s.referring<instance>(by_id(table::member, self));
-  std::erase_if(all, [&](const instance& i) {
-    return i.owner != self || awaits_promotion(i) || i.status == instance_status::error ||
-           check_nothing_held(s, i) || replica_policy_of(s, i).healing.empty();
-  });
+  std::set<member_id> owners;
+  for (const auto& w : s.all<warning>())
+    if (is_about_files(w)) owners.insert(w.location);
+  std::vector<instance> all;
+  if (owners.empty() || fence::is_failover_suspended(s)) return all;
+  for (const auto owner : owners)
+    for (auto& i : s.referring<instance>(by_id(table::member, owner)))
+      if (i.owner == owner && !awaits_promotion(i) && i.status != instance_status::error &&
+          !check_nothing_held(s, i) && !replica_policy_of(s, i).healing.empty())
+        all.push_back(std::move(i));
   return all;
 }
 
@@ -110,6 +164,13 @@ std::vector<std::string> unlisted_files(const acting_member& me, const std::stri
     const auto* i = std::get_if<instance>(&one.was.row);
     const auto rows = me.view->referring<instance>(by_uuid(i ? i->uuid : ""));
     const bool has_other_files = !rows.empty() && rows.front().status != instance_status::error;
+    // The marker keeps the files in the trash for a week if the instance ever moves here.
+    if (instances::is_abandoned_branch(*me.view, one)) {
+      ignore_error(storage::write_file_durably(one.folder + instances::lost_name, ""),
+                   "the next pass finds the same files");
+      all.push_back(instances::inventory_title(one.was.in, one.was.row));
+      continue;
+    }
     if (!has_other_files && !held_record_for(*me.view, me.self, one) &&
         !storage::is_created_here(data_dir, one.folder, one.who.birth))
       all.push_back(instances::inventory_title(one.was.in, one.was.row));
@@ -127,7 +188,7 @@ periodic_settings make_rollback_resolver(const context& ctx, raft::stop_member s
   const auto pass = [&ctx]() -> std::chrono::milliseconds {
     const auto me = ctx.server().acting();
     bool has_failed = false;
-    for (const auto& i : me ? protected_and_held(*me->view, me->self) : std::vector<instance>{}) {
+    for (const auto& i : me ? protected_and_held(*me->view) : std::vector<instance>{}) {
       const auto done = resolve_rollback(ctx, i);
       reconcile::record_job({"continue after a rollback", key_of(i)}, done);
       has_failed = has_failed || !done;

@@ -54,6 +54,7 @@ struct image {
   bool origin_is_trusted = false;    ///< an unrestricted client has named the server
   std::uint64_t unpacked_bytes = 0;  ///< 0 until a member has measured the image
   std::vector<image_follower> followers{};
+  bool is_deleted = false;  ///< kept only for failovers; see schemas/listed_images.hpp
   bool operator==(const image&) const = default;
 };
 #define FIELDS_image(F)                                                                            \
@@ -63,7 +64,8 @@ struct image {
       F(expires_ms, ExpiresMs), F(locations, Locations), F(root_at, RootAt, second, 1),            \
       F(last_used_ms, LastUsedMs, second, 2), F(origin, Origin, second, 3),                        \
       F(origin_is_trusted, OriginIsTrusted, third, 4),                                             \
-      F(unpacked_bytes, UnpackedBytes, seventh, 5), F(followers, Followers, seventh, 6)
+      F(unpacked_bytes, UnpackedBytes, seventh, 5), F(followers, Followers, seventh, 6),           \
+      F(is_deleted, IsDeleted, seventh, 7)
 
 struct image_alias {
   static constexpr table where = table::image_alias;

@@ -112,6 +112,7 @@ struct Image {
   originIsTrusted @16 :Bool;
   unpackedBytes @17 :UInt64;
   followers @18 :List(ImageFollower);
+  isDeleted @19 :Bool;
 }
 struct ImageFollower { origin @0 :ImageOrigin; originIsTrusted @1 :Bool; autoUpdate @2 :Bool; aliases @3 :List(UInt64); }
 struct ImageOrigin { server @0 :Text; protocol @1 :Text; certificate @2 :Text; alias @3 :Text; }

@@ -120,7 +120,8 @@ status may_rename_profile(const state_view&, const object& row, std::string_view
 
 status may_create_alias(const state_view& state, const object& row) {
   const auto& alias = std::get<image_alias>(row);
-  if (!state.row<image>(alias.head.project, alias.target))
+  if (const auto target = state.row<image>(alias.head.project, alias.target);
+      !target || target->is_deleted)
     return fail(errc::not_found, "Image not found");
   return ok();
 }
@@ -209,6 +210,7 @@ void keep_image(const object& old, object& next) {
   after.size_bytes = before.size_bytes;
   after.locations = before.locations;
   after.unpacked_bytes = before.unpacked_bytes;
+  after.is_deleted = before.is_deleted;
 }
 
 void keep_project(const object& old, object& next) {

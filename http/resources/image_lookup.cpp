@@ -3,6 +3,7 @@
 #include "actors/node/node.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/listed_images.hpp"
 #include "storage/disk/sha256.hpp"
 
 #include <openssl/crypto.h>
@@ -54,11 +55,12 @@ std::vector<image> images_like(const state_view& s, project_id where, const std:
                                const image_viewer* who) {
   std::vector<image> all;
   if (prefix.empty()) return all;
-  if (auto exact = s.by_name<image>(where, prefix); exact && (!who || who->sees(*exact)))
+  if (auto exact = find_listed_image(s, where, prefix); exact && (!who || who->sees(*exact)))
     return {*std::move(exact)};
   s.each(table::image, where, [&](const object& o) {
     const auto& i = std::get<image>(o);
-    if (i.fingerprint.starts_with(prefix) && (!who || who->sees(i))) all.push_back(i);
+    if (!i.is_deleted && i.fingerprint.starts_with(prefix) && (!who || who->sees(i)))
+      all.push_back(i);
     return all.size() < 2;
   });
   return all;

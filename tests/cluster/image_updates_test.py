@@ -61,6 +61,16 @@ class ImageUpdates(unittest.TestCase):
             self.assertEqual(self.targets("latest", "trial"), [newest, second])
         self.assertFalse(self.api.get(f"/1.0/images/{second}").metadata["auto_update"])
 
+    def test_refresh_moves_all_aliases_of_the_image(self):
+        self.streams.offer("both")
+        self.copy("both", "automatic", True)
+        second = self.streams.offer("both")
+        self.copy("both", "by-hand", False)
+        self.update()
+        third = self.streams.offer("both")
+        self.api.done("POST", f"/1.0/images/{second}/refresh", {})
+        self.assertEqual(self.targets("automatic", "by-hand"), [third, third])
+
     def test_alias_can_be_refreshed_past_a_version_that_was_uploaded(self):
         self.streams.offer("manual")
         self.copy("manual", "manual", False)
@@ -96,7 +106,7 @@ class ImageUpdates(unittest.TestCase):
         self.update()
         self.assertEqual(self.targets("following", "pinned"), [second, second])
 
-    def test_image_outlasts_update_expiry_and_deletion_while_a_failover_needs_it(self):
+    def test_image_outlasts_update_and_expiry_while_a_failover_needs_it(self):
         old = self.streams.offer("web")
         self.copy("web", "web", True)
         self.create("web", {"type": "image", "alias": "web"})
@@ -111,11 +121,40 @@ class ImageUpdates(unittest.TestCase):
         self.assertEqual(self.targets("web"), [new])
         self.await_expiry(unneeded)
         for image in (old, cached):
-            self.assertIn("cluster.healing=recreate", failure_of(self.api, "DELETE", f"/1.0/images/{image}"))
-            self.assertTrue(has_intact_file(self.cluster[0], image))
+            self.assertTrue(self.exists(image) and has_intact_file(self.cluster[0], image))
         self.api.done("PATCH", "/1.0/instances/web", {"config": {"cluster.healing": ""}})
         self.await_expiry(old)
         self.assertEqual([self.exists(image) for image in (new, cached)], [True, True])
+
+    def test_refresh_fails_if_the_lost_file_of_a_kept_version_is_no_longer_offered(self):
+        old = self.streams.offer("dropped")
+        self.copy("dropped", "dropped", True)
+        self.create("dropped", {"type": "image", "alias": "dropped"}, config=RECREATE)
+        self.streams.products["dropped"]["versions"].clear()
+        new = self.streams.offer("dropped")
+        self.update()
+        damage(self.cluster[0], old)
+        self.assertIn("the file of this version is still lost", failure_of(self.api, "POST", f"/1.0/images/{old}/refresh", {}))
+        self.assertEqual(self.targets("dropped"), [new])
+
+    def test_deleted_image_is_hidden_and_keeps_its_file_while_a_failover_needs_it(self):
+        content = unified(b"deleted")
+        for _ in range(2):
+            image = self.api.done("POST", "/1.0/images", content, headers=BINARY)["metadata"]["fingerprint"]
+            self.api.done("POST", "/1.0/images/aliases", {"name": "deleted", "target": image})
+            if self.api.get("/1.0/instances/kept").status == 404:
+                self.create("kept", {"type": "image", "alias": "deleted"}, config=RECREATE)
+            self.api.done("DELETE", f"/1.0/images/{image}")
+            self.assertFalse(self.exists(image) or self.exists(image[:12]))
+            self.assertNotIn(f"/1.0/images/{image}", self.api.get("/1.0/images").metadata + self.api.get("/1.0/projects/default").metadata["used_by"])
+            self.assertIn("not found", failure_of(self.api, "POST", "/1.0/instances", {"name": "other", "source": {"type": "image", "fingerprint": image}}))
+            self.assertTrue(has_intact_file(self.cluster[0], image))
+        self.api.done("DELETE", "/1.0/instances/kept")
+
+        def is_gone():
+            self.api.done("PATCH", "/1.0", {"config": {"user.round": os.urandom(4).hex()}})
+            return not os.path.exists(f"{self.cluster[0].dir}/images/{image}")
+        wait_for(is_gone, 90, 0.5)
 
 
 if __name__ == "__main__":

@@ -76,6 +76,19 @@ class Tenants(OneServer):
         self.tenant.done("POST", "/1.0/instances/moved?project=a", {"name": "moved", "migration": True, "project": "b"})
         self.assertEqual((self.used_mib("a"), self.used_mib("b")), (14, 28))
 
+    def test_image_that_was_deleted_before_the_restriction_is_measured(self):
+        self.api.done("PATCH", "/1.0/projects/a", {"config": {"restricted": "false"}})
+        image = self.upload(large(b"earlier"), "a")
+        self.create("c1", image, "a")
+        self.api.done("DELETE", f"/1.0/images/{image}?project=a")
+        self.api.done("PATCH", "/1.0/projects/a", {"config": {"restricted": "true"}})
+
+        def is_measured():
+            """A change of the server's configuration starts the periodic maintenance."""
+            self.api.done("PATCH", "/1.0", {"config": {"user.round": os.urandom(4).hex()}})
+            return self.used_mib("a") == 14
+        wait_for(is_measured, 90, 0.5)
+
     def test_disk_image_counts_at_its_virtual_size(self):
         qcow2_header = struct.pack(">4sIQIIQ", b"QFI\xfb", 2, 0, 0, 16, 40 * MIB).ljust(512, b"\0")
         image = archive({"metadata.yaml": METADATA, "rootfs.img": qcow2_header})
@@ -98,6 +111,10 @@ class Tenants(OneServer):
             self.api.done("POST", "/1.0/images", body, headers=headers)
             self.create(f"web{n}", fingerprint_of(metadata + root))
             self.assertEqual((self.data_of(f"web{n}"), self.data_of(f"web{n}", "/first")), (b"split", b"1"))
+
+    def test_file_of_two_archives_does_not_get_the_split_reading_of_a_tenant(self):
+        first, second = archive({"metadata.yaml": METADATA, "rootfs/data": b"whole"}), archive({"data": b"split"})
+        self.assertIn("is a complete image", failure_of(self.tenant, "POST", "/1.0/images?project=a", *form(("metadata", first), ("rootfs", second))))
 
     def test_tenant_can_publish_in_every_compression(self):
         self.create("c1", self.upload(unified(b"published"), "a"), "a")

@@ -2,6 +2,7 @@
 
 #include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/projects.hpp"
 #include "tests/unit/state_world.hpp"
 
 using namespace muster;
@@ -120,9 +121,46 @@ BOOST_AUTO_TEST_CASE(images_neither_count_nor_stay_for_a_failover_below_level_12
     const auto added = p.w.apply(create_object{p.image_of('a', 0)});
     BOOST_REQUIRE(p.add_instance("c1", 'a', "50", {{"cluster.healing", "recreate"}}).done);
     BOOST_TEST(p.add_instance("c2", 'a', "50").done == is_old);
-    BOOST_TEST(p.erase(table::image, added.id) == is_old);
-    BOOST_TEST(p.row().deleted_images.empty());
+    BOOST_TEST(p.erase(table::image, added.id));
+    BOOST_TEST(p.w.state.all<image>().empty() == is_old);
+    BOOST_TEST(p.row().deleted_images.empty() == is_old);
   }
+}
+
+BOOST_AUTO_TEST_CASE(image_that_stays_for_a_failover_counts_once_and_goes_with_its_project) {
+  limited_project p;
+  const auto added = p.w.apply(create_object{p.image_of('a', 60)});
+  const auto made = p.add_instance("c1", 'a', "10", {{"cluster.healing", "recreate"}});
+  BOOST_REQUIRE(p.erase(table::image, added.id));
+  BOOST_TEST(p.used() == 70U);
+  const auto again = p.w.apply(create_object{p.image_of('a', 60)});
+  BOOST_TEST((again.done && p.w.state.all<image>().size() == 1U));
+  BOOST_REQUIRE(p.erase(table::image, again.id));
+  BOOST_REQUIRE(p.erase(table::instance, made.id));
+  BOOST_TEST(p.w.apply(erase_object{key_of(p.row()), {}}).done);
+  BOOST_TEST(p.w.state.all<image>().empty());
+}
+
+BOOST_AUTO_TEST_CASE(shared_image_from_the_server_of_a_tenant_counts_while_the_project_uses_it) {
+  limited_project p;
+  auto shared = p.row();
+  shared.config["features.images"] = "false";
+  BOOST_REQUIRE(p.w.apply(replace_object{shared, {}}).done);
+  const auto home = home_of(p.w.state, p.id, "images");
+  const auto download = [&](char digit) {
+    auto i = p.image_of(digit, 60);
+    i.head.project = home;
+    i.cached = true;
+    i.origin.server = "https://images.test";
+    return p.w.apply(create_object{i}).id;
+  };
+  const auto first = download('a');
+  download('b');
+  BOOST_TEST(p.used() == 0U);
+  BOOST_REQUIRE(p.add_instance("c1", 'a', "10").done);
+  BOOST_TEST(!p.add_instance("c2", 'b', "10").done);
+  BOOST_REQUIRE(p.w.apply(erase_object{{table::image, home, first}, {}}).done);
+  BOOST_TEST(p.used() == 70U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,10 +1,26 @@
 #include "actors/state/handlers.hpp"
+#include "actors/state/restrictions/image_usage.hpp"
 
 #include <algorithm>
 
 namespace muster::state {
 
+namespace {
+
+/// Records the size of the deleted image that the instance `b.key` is based on.
+outcome record_base_size(transaction& tx, const locate_image& b) {
+  const auto i = tx.row<instance>(b.key.project, b.key.id);
+  auto p = tx.row<project>({}, {b.key.project.value});
+  if (!i || !p || !has_unmeasured_image(tx, *i)) return done(b.key.id);
+  p->deleted_images.push_back({i->image_fingerprint, b.unpacked_bytes});
+  tx.put(*std::move(p));
+  return done(b.key.id);
+}
+
+}  // namespace
+
 outcome handle(transaction& tx, const requestor&, const locate_image& b) {
+  if (b.key.where == table::instance && b.unpacked_bytes != 0) return record_base_size(tx, b);
   if (b.key.where != table::image) return refuse(errc::not_found, "Image not found");
   auto row = tx.row<image>(b.key.project, b.key.id);
   if (!row) return refuse(errc::not_found, "Image not found");

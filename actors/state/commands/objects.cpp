@@ -16,16 +16,19 @@
 #include "actors/state/rules.hpp"
 #include "actors/state/rules/applications.hpp"
 #include "actors/state/rules/first_level.hpp"
+#include "actors/state/rules/images.hpp"
 #include "actors/state/rules/projects.hpp"
 #include "actors/state/rules/vaults.hpp"
 #include "actors/state/snapshot_volumes.hpp"
 #include "actors/state/spreads/spreads.hpp"
+#include "actors/state/spreads/warnings.hpp"
 #include "actors/state/volume_owners.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
+#include "schemas/listed_images.hpp"
 
 #include <algorithm>
 
@@ -156,7 +159,8 @@ outcome create_record(transaction& tx, const requestor& who, object row, device_
   } else if (head.project && !tx.row<project>({}, {head.project.value})) {
     return refuse(errc::not_found, "Project not found");
   }
-  if (is_named(where) && tx.find(where, head.project, name_of(row)))
+  const auto namesake = is_named(where) ? tx.find(where, head.project, name_of(row)) : std::nullopt;
+  if (namesake && (where != table::image || find_listed_image(tx, head.project, name_of(row))))
     return refuse(rules.taken(name_of(row)));
   if (auto good = check_said(tx, row, true); !good) return refuse(good.error());
   if (auto here = check_snapshot_is_with_volume(tx, row); !here) return refuse(here.error());
@@ -188,6 +192,11 @@ outcome create_record(transaction& tx, const requestor& who, object row, device_
   }
   if (auto* v = std::get_if<volume>(&row)) v->depends_on = {};
   settle_spread(tx, nullptr, row);
+  if (namesake) {  // a deleted image that was kept for failovers
+    const row_key replaced{where, head.project, *namesake};
+    forget_warnings(tx, std::nullopt, replaced);
+    tx.erase(replaced);
+  }
   tx.add(row);
   if (std::holds_alternative<project>(row)) settle_default_profile(tx, nullptr, row);
   if (const auto verb = verb_of(nullptr, row); !verb.empty())
@@ -247,7 +256,7 @@ outcome handle(transaction& tx, const requestor& who, const erase_object& b) {
   if (rules.may_erase)
     if (auto may = rules.may_erase(tx, *row); !may) return refuse(may.error());
   if (auto may = check_network_deletion(tx, who, *row); !may) return refuse(may.error());
-  emit_for(tx, who, *row, "deleted");
+  if (is_listed(*row)) emit_for(tx, who, *row, "deleted");
   if (const auto* grant = std::get_if<access_grant>(row.get())) emit_grant_reset(tx, who, *grant);
   if (const auto* i = std::get_if<instance>(row.get())) {
     for (const auto& v : volumes_deleted_with(tx, *i)) erase_kept_volume(tx, v);
@@ -260,7 +269,10 @@ outcome handle(transaction& tx, const requestor& who, const erase_object& b) {
   if (const auto* i = std::get_if<image>(row.get())) remember_deleted_image(tx, *i);
   erase_dependents(tx, *row);
   leave_over(tx, *row);
-  tx.erase(b.key);
+  if (auto kept = image_kept_after_deletion(tx, *row))
+    tx.put(*std::move(kept));
+  else
+    tx.erase(b.key);
   return done(b.key.id);
 }
 

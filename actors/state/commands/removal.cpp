@@ -60,6 +60,8 @@ void erase_dependents(transaction& tx, const object& row) {
     tx.each(table::profile, project_id{head_of(row).id.value}, collect);
     for (const auto& profile_key : std::vector(keys))
       tx.each(table::application_revision, project_id{profile_key.id.value}, collect);
+    for (const auto& i : tx.all<image>(project_id{head_of(row).id.value}))
+      if (i.is_deleted) keys.push_back(key_of(i));
     forget_project(tx, name_of(row));
     erase_event_share(tx, {head_of(row).id.value});
   }

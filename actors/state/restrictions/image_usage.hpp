@@ -19,5 +19,8 @@ void remember_deleted_image(transaction& tx, const image& deleted);
 /// Lets an image count in the project of an instance that has brought the image's files from
 /// another project. Must be called before the instance is stored.
 void remember_arriving_image(transaction& tx, const instance& next);
+/// Returns whether the instance's image has to count, but was deleted before its project counted
+/// images. Only the instance's member can then tell the size.
+bool has_unmeasured_image(const state_view& s, const instance& i);
 
 }  // namespace muster::state

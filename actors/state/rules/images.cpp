@@ -35,18 +35,24 @@ status may_create_image(const state_view& s, const object& row) {
 
 status may_erase_image(const state_view& s, const object& row) {
   const auto& i = std::get<image>(row);
-  const auto refusal = "Cannot delete image " + i.fingerprint.substr(0, 12);
   if (supports(s, feature::application_revisions) && is_needed_by_application(s, i, 1))
     return fail(errc::bad_request,
-                refusal +
+                "Cannot delete image " + i.fingerprint.substr(0, 12) +
                     ": an application runs it, or keeps it for an undo. See \"muster app "
                     "history\", or set application.replicas=0 first");
-  if (supports(s, feature::unpacked_images) && is_needed_for_failover(s, i))
-    return fail(errc::bad_request,
-                refusal +
-                    ": an instance with cluster.healing=recreate needs the image for its failover. "
-                    "Rebuild that instance from another image, or unset cluster.healing first");
   return ok();
+}
+
+std::optional<image> image_kept_after_deletion(const state_view& s, const object& row) {
+  const auto* i = std::get_if<image>(&row);
+  if (i == nullptr || !supports(s, feature::unpacked_images) || !is_needed_for_failover(s, *i))
+    return std::nullopt;
+  auto kept = *i;
+  kept.is_deleted = kept.cached = true;
+  kept.is_public = kept.auto_update = false;
+  kept.profiles.clear();
+  kept.followers.clear();
+  return kept;
 }
 
 bool is_image_needed(const state_view& s, const image& i) {

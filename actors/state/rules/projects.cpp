@@ -2,6 +2,7 @@
 
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/listed_images.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -59,7 +60,7 @@ bool holds_anything(const state_view& state, project_id id) {
        {table::instance, table::image, table::image_alias, table::profile, table::volume,
         table::network, table::network_acl, table::address_set, table::network_zone}) {
     state.each(where, id, [&](const object& o) {
-      found = where != table::profile || name_of(o) != default_project;
+      found = is_listed(o) && (where != table::profile || name_of(o) != default_project);
       return !found;
     });
     if (found) return true;

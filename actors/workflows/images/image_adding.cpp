@@ -10,6 +10,7 @@
 #include "actors/workflows/vm_level.hpp"
 #include "schemas/features.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "schemas/listed_images.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "storage/images/left_out.hpp"
 #include "storage/images/split_image.hpp"
@@ -36,8 +37,13 @@ result<storage::image_metadata> inspect(const storage::image_upload& file, bool 
   auto metadata = storage::inspect_image_for_import(file.path(), file.root_at(), left_out);
   MUSTER_TRY(metadata);
   MUSTER_TRY(storage::check_image_boundary(file.path(), file.root_at()));
-  if (file.root_at() == 0 && may_be_from_tenant)
+  if (!may_be_from_tenant) return metadata;
+  if (file.root_at() == 0)
     MUSTER_TRY(storage::check_single_archive(file.path(), file.size_bytes()));
+  else if (storage::inspect_image(file.path()))
+    return fail(errc::bad_request,
+                "Cannot import the split image: its metadata file is a complete image. Import that "
+                "file alone, or pack it again without the root file system");
   return metadata;
 }
 
@@ -141,7 +147,7 @@ status add_image(const context& ctx, const caller& by, const image_request& w,
   if (supports(*view, feature::image_origins))  // older members would drop the field
     i.last_used_ms = w.last_used_ms;
   if (supports(*view, feature::unpacked_images)) i.unpacked_bytes = metadata->unpacked_bytes;
-  if (view->by_name<image>(i.head.project, i.fingerprint)) {
+  if (find_listed_image(*view, i.head.project, i.fingerprint)) {
     const auto is_repaired = repair_image(ctx, file);
     MUSTER_TRY(is_repaired);
     return fail(

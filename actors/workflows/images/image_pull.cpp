@@ -9,6 +9,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/features.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "schemas/listed_images.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -127,7 +128,7 @@ status ensure_image(const context& ctx, const caller& by, const image_query& que
                     const std::string& fingerprint, node::operations::handle& h) {
   const auto view = ctx.server().local_view();
   const auto where = home_of(*view, in, "images");
-  const bool is_known = view->by_name<image>(where, fingerprint).has_value();
+  const bool is_known = find_listed_image(*view, where, fingerprint).has_value();
   if (is_known && ctx.images().fetch_intact(where, fingerprint)) return ok();
   auto from = find_remote_image(query);
   MUSTER_TRY(from);
@@ -147,7 +148,7 @@ status ensure_image(const context& ctx, const caller& by, const image_query& que
   w.is_trusted = !by.is_restricted();
   auto done = download_new_image(ctx, by, *from, w, h);
   // A concurrent request may have added the image first.
-  if (!done && ctx.server().local_view()->by_name<image>(where, fingerprint)) return ok();
+  if (!done && find_listed_image(*ctx.server().local_view(), where, fingerprint)) return ok();
   return done;
 }
 
@@ -165,7 +166,7 @@ status copy_from_registry(const context& ctx, const caller& by, const image_quer
 status copy_image(const context& ctx, const caller& by, const remote_image& from,
                   const image_request& w, node::operations::handle& h) {
   const auto find = [&] {
-    return ctx.server().local_view()->by_name<image>(w.project, w.fingerprint);
+    return find_listed_image(*ctx.server().local_view(), w.project, w.fingerprint);
   };
   if (find()) {
     if (!ctx.images().is_whole_somewhere(w.fingerprint))

@@ -3,6 +3,7 @@
 #include "actors/workflows/images/image_pull.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
+#include "schemas/listed_images.hpp"
 
 namespace muster::workflows {
 
@@ -16,7 +17,7 @@ result<image> ask_image_server(const context& ctx, const caller& by, const state
   }
   auto from = find_remote_image(query);
   MUSTER_TRY(from);
-  if (auto known = s.by_name<image>(where, from->what.fingerprint)) return *std::move(known);
+  if (auto known = find_listed_image(s, where, from->what.fingerprint)) return *std::move(known);
   if (from->what.architecture.empty()) from->what.architecture = query.architecture;
   return std::move(from->what);
 }

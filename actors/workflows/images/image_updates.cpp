@@ -14,6 +14,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/features.hpp"
+#include "schemas/listed_images.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 
@@ -151,7 +152,7 @@ struct image_refresh {
     w.filename = from->what.filename;
     w.properties = from->what.properties;
     const auto is_here = [&] {
-      return ctx.server().local_view()->find(table::image, w.project, w.fingerprint).has_value();
+      return find_listed_image(*ctx.server().local_view(), w.project, w.fingerprint).has_value();
     };
     if (is_here())
       MUSTER_TRY(repair(*from, w.project));
@@ -183,7 +184,7 @@ struct image_refresh {
     const auto newest = download_newest(old);
     MUSTER_TRY(newest);
     if (*newest == old.fingerprint) return ok();
-    const auto next = ctx.server().local_view()->by_name<image>(old.head.project, *newest);
+    const auto next = find_listed_image(*ctx.server().local_view(), old.head.project, *newest);
     if (!next)
       return fail(errc::unavailable,
                   "the updated image was deleted before it could replace the old image");
@@ -195,9 +196,13 @@ struct image_refresh {
       MUSTER_TRY(change_image(ctx, by, old, [&](image& i) { remove_follower(i, *follower); }));
     }
     has_changed = true;
-    warn_on_error(repair_older_version(old),
-                  "Failed to download the lost file of image " + old.fingerprint.substr(0, 12));
-    return ok();
+    const auto repaired = repair_older_version(old);
+    if (repaired) return ok();
+    return fail(repaired.error().code,
+                "The newer version " + newest->substr(0, 12) +
+                    " is installed, but the file of this version is still lost: " +
+                    repaired.error().detail +
+                    ". Import the file again, or rebuild the instances that need this version");
   }
 };
 
@@ -224,6 +229,7 @@ status replace_image(const context& ctx, const caller& by, const image& old, con
 }
 
 bool is_unused(const state_view& s, const image& i, std::uint64_t now_ms) {
+  if (i.is_deleted) return !state::is_image_needed(s, i);
   if (!i.cached) return false;
   const auto days = units::number(
       image_setting(s, i.head.project, "images.remote_cache_expiry", "10"), setting_max);
@@ -281,10 +287,7 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
   };
   for (const auto& follower : old.followers)
     if (follower.auto_update || !is_automatic) follow(&follower);
-  // A request cannot name an alias. If a follower had a newer version, the request was not meant
-  // for the version that was copied without updates.
-  if (!old.origin.server.empty() && (old.auto_update || (!is_automatic && !refresh.has_changed)))
-    follow(nullptr);
+  if (!old.origin.server.empty() && (old.auto_update || !is_automatic)) follow(nullptr);
   MUSTER_TRY(outcome);
   if (state::is_raised(*ctx.server().local_view(), warning_type::image_update_failed, {},
                        key_of(old)))

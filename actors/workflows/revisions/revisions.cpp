@@ -7,6 +7,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "schemas/listed_images.hpp"
 #include "schemas/projects.hpp"
 #include "storage/disk/sha256.hpp"
 
@@ -22,9 +23,9 @@ result<image> image_of_application(const state_view& s, const profile& p) {
   const auto where = home_of(s, p.head.project, "images");
   const auto name = value_in(p.config, application_image_key);
   const auto alias = s.by_name<image_alias>(where, name);
-  if (auto found = alias ? s.row<image>(where, alias->target) : s.by_name<image>(where, name))
+  if (auto found = alias ? s.row<image>(where, alias->target) : find_listed_image(s, where, name))
     return *std::move(found);
-  auto matching = name.size() >= version_digits ? s.all<image>(where) : std::vector<image>{};
+  auto matching = name.size() >= version_digits ? listed_images(s, where) : std::vector<image>{};
   std::erase_if(matching, [&](const image& i) { return !i.fingerprint.starts_with(name); });
   if (matching.size() == 1) return matching.front();
   return fail(errc::not_found, "application.image: there is no image " + in_quotes(name) +

@@ -11,6 +11,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "schemas/listed_images.hpp"
 #include "schemas/projects.hpp"
 #include "storage/instances/container_files.hpp"
 
@@ -143,7 +144,7 @@ response send_guest_image(const workflows::context& ctx, const state_view& s, co
                           const instance& i) {
   if (!units::is_true(value_in(expand(s, i).config, "security.guestapi.images")))
     return refused(403, "not authorized: security.guestapi.images of the instance is false");
-  const auto found = s.by_name<image>(home_of(s, i.head.project, "images"), r.segments[2]);
+  const auto found = find_listed_image(s, home_of(s, i.head.project, "images"), r.segments[2]);
   if (!found || !(found->is_public || found->cached)) return refused(404, "not found");
   auto answer = send_intact_image(ctx, r, *found);
   return answer ? *std::move(answer) : refused(503, "the image is unavailable on this server");

@@ -15,6 +15,7 @@
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/listed_images.hpp"
 #include "schemas/projects.hpp"
 #include "storage/threads/waits.hpp"
 
@@ -222,7 +223,7 @@ status publish(const workflows::context& ctx, const workflows::caller& by, const
   for (int attempt = 1;; ++attempt) {
     if (auto packed = pack_for_publishing(ctx, by, of, coming, how); !packed) return packed;
     if (attempt == attempts_max ||
-        !ctx.server().local_view()->by_name<image>(w.project, coming->file->finish()))
+        !find_listed_image(*ctx.server().local_view(), w.project, coming->file->finish()))
       break;
     if (how.metadata.replaces_date)
       storage::pause(std::chrono::seconds(1), "a new date for the image");

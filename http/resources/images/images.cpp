@@ -222,7 +222,7 @@ void add_image_routes(router& routes, api& a) {
                std::vector<std::string> objects;
                const image_viewer who(a, r);
                for (const auto& i : rows_asked<image>(a, s, r, "images")) {
-                 if (!who.sees(i)) continue;
+                 if (i.is_deleted || !who.sees(i)) continue;
                  urls.push_back(state::path_of(s, i));
                  objects.push_back(render_image(r, s, i));
                }

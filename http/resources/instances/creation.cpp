@@ -28,6 +28,7 @@
 #include "schemas/applications.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/listed_images.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/mac_patterns.hpp"
 
@@ -41,7 +42,7 @@ namespace {
 /// Returns the newest image of the instance type that has all the properties.
 result<image> image_with_properties(const state_view& s, project_id where,
                                     const string_map& properties, bool of_vm) {
-  auto all = s.all<image>(where);
+  auto all = listed_images(s, where);
   std::erase_if(all, [&](const image& one) {
     return (one.type == machine_type) != of_vm ||
            !std::ranges::includes(one.properties, properties);
@@ -69,7 +70,7 @@ result<image> resolve_image(api& a, const request& r, const state_view& s,
     return fail(errc::bad_request,
                 "instances from source type \"" + type + "\" are not supported yet");
   auto wanted = source.text("fingerprint");
-  if (auto known = s.by_name<image>(where, wanted)) return *std::move(known);
+  if (auto known = find_listed_image(s, where, wanted)) return *std::move(known);
   if (names_server(source)) {
     auto query = image_query_of(a, r, source);
     MUSTER_TRY(query);

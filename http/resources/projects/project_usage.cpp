@@ -3,6 +3,7 @@
 #include "actors/state/restrictions/quotas.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/listed_images.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -42,8 +43,8 @@ std::uint64_t rows_in_project(const state_view& s, table where, const project& p
   const bool is_shared = where == table::network &&
                          p.name == default_project;  // these networks are stored without a project
   std::uint64_t count = 0;
-  s.each(where, is_shared ? project_id{} : project_id{p.head.id.value}, [&](const object&) {
-    ++count;
+  s.each(where, is_shared ? project_id{} : project_id{p.head.id.value}, [&](const object& row) {
+    if (is_listed(row)) ++count;
     return true;
   });
   return count;

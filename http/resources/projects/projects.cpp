@@ -14,6 +14,7 @@
 #include "http/resources/resources.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/listed_images.hpp"
 
 #include <algorithm>
 
@@ -26,7 +27,7 @@ std::vector<std::string> used_by(const state_view& s, const project& p) {
   for (const auto where : {table::instance, table::image, table::profile, table::network_acl,
                            table::address_set, table::network_zone, table::network})
     s.each(where, project_id{p.head.id.value}, [&](const object& o) {
-      urls.push_back(state::path_of(s, o));
+      if (is_listed(o)) urls.push_back(state::path_of(s, o));
       return true;
     });
   for (const auto& v : s.all<volume>(project_id{p.head.id.value}))

@@ -132,6 +132,7 @@ void fill_images(filling& db, const state_view& s) {
   adder rows(db, "INSERT INTO images VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
   adder places(db, "INSERT INTO images_nodes VALUES (?, ?, ?)");
   for (const auto& i : s.all<image>()) {
+    if (i.is_deleted) continue;
     rows.add(i.head.id.value, i.fingerprint, i.filename, i.size_bytes, number(i.is_public),
              i.architecture, seconds(i.made_ms), seconds(i.expires_ms), seconds(i.head.created_ms),
              number(i.cached), number(i.auto_update), i.head.project.value, i.type);

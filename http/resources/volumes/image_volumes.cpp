@@ -5,6 +5,7 @@
 #include "actors/rpc/parallel.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "http/resources/volumes/volume_json.hpp"
+#include "schemas/listed_images.hpp"
 #include "schemas/projects.hpp"
 
 namespace muster::http {
@@ -58,6 +59,7 @@ void list_image_volumes(api& a, const request& r, const state_view& s, bool is_l
     return [&](std::size_t n) { lists[n] = image_volumes_on(a, r, others[n]); };
   });
   for (const auto& i : rows_asked<image>(a, s, r, "images")) {
+    if (i.is_deleted) continue;
     const auto add = [&](const std::string& location) {
       urls.push_back(image_volumes_path(r) + "/" + i.fingerprint +
                      "?target=" + percent_encode(location));
@@ -77,7 +79,7 @@ response serve_image_volume(api& a, const request& r) {
     const auto m = s->by_name<member>({}, target);
     return m ? a.forward(r, *m) : error(404, "Cluster member not found");
   }
-  const auto i = s->by_name<image>(api::project_of(*s, r, "images"), r.found.at("name"));
+  const auto i = find_listed_image(*s, api::project_of(*s, r, "images"), r.found.at("name"));
   const auto& data_dir = a.server().data_dir();
   if (!i || !has_image_volumes(*s, r) ||
       !instances::has_image_volume(data_dir, r.found.at("pool"), i->fingerprint))

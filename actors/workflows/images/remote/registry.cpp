@@ -19,6 +19,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/features.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "schemas/listed_images.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 #include "storage/threads/resource_lock.hpp"
@@ -419,7 +420,7 @@ private:
 template <class Test>
 std::optional<image> newest_image(const context& ctx, project_id where, Test is_so) {
   std::optional<image> found;
-  for (auto& i : ctx.server().local_view()->all<image>(where))
+  for (auto& i : listed_images(*ctx.server().local_view(), where))
     if (is_so(i)) found = std::move(i);
   return found;
 }
@@ -472,7 +473,7 @@ result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
   w.properties.try_emplace("id", query.from.alias);
   w.properties.try_emplace("description", name->repository + " (OCI)");
   const auto find = [&] {
-    return ctx.server().local_view()->by_name<image>(w.project, (*file)->finish());
+    return find_listed_image(*ctx.server().local_view(), w.project, (*file)->finish());
   };
   // The cluster may already have this image, from an earlier pull of a different manifest.
   const bool is_new = !find();
@@ -531,7 +532,7 @@ void drop_unused_layers(const context& ctx) {
     const auto alone = storage::resource_lock::if_free(storage::lock_kind::image_pull,
                                                        std::to_string(where.value));
     if (!alone) continue;
-    for (const auto& i : ctx.server().local_view()->all<image>(where))
+    for (const auto& i : listed_images(*ctx.server().local_view(), where))
       for (auto& layer : units::words(value_in(i.properties, "oci.layers")))
         used.insert(std::move(layer));
     if (used.empty()) drop(of.path());

@@ -5,6 +5,7 @@
 #include "storage/instances/trash.hpp"
 #include "storage/owners/pool_mark.hpp"
 
+#include <algorithm>
 #include <filesystem>
 
 namespace muster::instances {
@@ -68,6 +69,11 @@ std::vector<inventory_item> take_inventory(const std::string& data_dir) {
     all.push_back({one.pool, "replica " + (one.records ? "of " + inventory_title(one.records->in,
                                                                                  one.records->row)
                                                        : "in " + one.store)});
+  std::error_code none;
+  for (const auto& entry : std::filesystem::directory_iterator(data_dir + paths::pools, none))
+    if (const auto pool = entry.path().filename().string();
+        pool != "default" && !std::ranges::contains(pools, pool))
+      all.push_back({pool, "anything in storage pool " + pool + " (not mounted, so not listed)"});
   return all;
 }
 

@@ -368,6 +368,13 @@ class OlderBtrfsPool(DisasterTest):
         self.wait_running("db")
         self.assertEqual(self.running_texts(), [newer])
 
+    def test_reset_names_a_pool_that_it_cannot_list(self):
+        server, = self.start(1)
+        self.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs", "config": {"size": "512MiB"}})
+        self.launch("db", server, pool="fast")
+        server.power_off()
+        self.assertIn("anything in storage pool fast (not mounted", self.reset(server))
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -1,5 +1,7 @@
 """Tests servers that were declared dead or removed by force, and may still run their instances."""
+import glob
 import json
+import signal
 import time
 import unittest
 
@@ -105,6 +107,35 @@ class FormerMembers(DisasterTest):
 
     def test_promotion_after_a_removal_waits_for_the_lease(self):
         self.assert_never_runs_twice_after_removal(promotes=True)
+
+    def test_instance_can_return_at_once_to_a_server_that_was_fenced_and_reset(self):
+        text = self.launch_replicated(PROTECTED)
+        run("ip", "link", "set", self.owner.link, "nomaster")
+        wait_for(lambda: self.shown("db")["location"] != "n3", DEADLINE_S, 0.5)
+        self.wait_running("db")
+        self.reset(self.owner)
+        run("ip", "link", "set", self.owner.link, "master", "hub")
+        self.muster("join", self.replacement_token(self.owner), on=self.owner)
+        for line in ("stop -f db", "move db --target n3", "start db"):
+            self.incus(*line.split())
+        init = self.api.get("/1.0/instances/db/state").metadata["pid"]
+        time.sleep(3)
+        self.assertEqual((self.api.get("/1.0/instances/db/state").metadata["pid"], self.running_texts()), (init, [text]))
+
+
+class StuckMonitor(DisasterTest):
+    def test_instance_starts_after_its_monitor_got_stuck_in_a_start(self):
+        server, = self.start(1)
+        text = self.launch("db", server)
+        server.kill(signal.SIGTERM)
+        directory, = glob.glob(f"{server.dir}/containers/i*")
+        with open(f"{directory}/monitor.pid", encoding="utf-8") as f:
+            monitor = f.read().strip()
+        # A stopped monitor answers no request and does not reap its child, like a monitor that waits for a dead child.
+        server.run("sh", "-c", f"kill -STOP {monitor}; kill -KILL $(cat /proc/{monitor}/task/{monitor}/children); sed -i '/^init:/d; /^monitor:/d' {directory}/run")
+        server.start().wait_ready()
+        self.wait_running("db")
+        self.assertEqual(self.running_texts(), [text])
 
 
 if __name__ == "__main__":

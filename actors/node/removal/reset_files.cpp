@@ -131,6 +131,12 @@ status finish_put_aside(const std::string& data_dir) {
   const auto what = *mark == "everything" ? aside::everything : aside::membership;
   if (auto free = let_go(data_dir, what); !free) return free;
   std::error_code failed;
+  // A guard ends when its file is deleted. With a moved file, the guard would keep its expired
+  // lease, and kill the instances that return to this server.
+  if (what == aside::everything) fs::remove(data_dir + paths::guard, failed);
+  if (failed)
+    return fail(errc::refused,
+                "cannot delete " + data_dir + paths::guard + ": " + failed.message());
   std::vector<std::string> names;
   for (const auto& entry : fs::directory_iterator(data_dir, failed))
     if (goes(entry.path().filename(), what)) names.push_back(entry.path().filename());

@@ -6,6 +6,7 @@
 #include "actors/host/limits/cgroups.hpp"
 #include "actors/host/limits/lxcfs.hpp"
 #include "actors/host/limits/pauses.hpp"
+#include "actors/host/limits/running.hpp"
 #include "actors/host/process/process.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
@@ -128,7 +129,22 @@ struct opened {
   standing is;
 };
 
+/// liblxc's monitor waits forever if the container's first process is killed at a certain step of
+/// the start, and so does every later request to that monitor.
+void end_stuck_monitor(const container& c) {
+  const auto run = load_run_mark(container_directory(c.data_dir, c.id));
+  if (!run || run->init.pid != 0 || is_alive(run->starter)) return;
+  const std::set<object_id> only{c.id};
+  for (const auto& left : running_in(c.data_dir, &only))
+    if (!is_alive(left.init) && !wait_until_ended(left.monitor, moment_ms) &&
+        !child_of(left.monitor.pid) && container_cgroups(c.data_dir, c.id).processes().empty()) {
+      begin_kill(left.monitor, SIGKILL);
+      wait_until_ended(left.monitor, end_time_ms);
+    }
+}
+
 result<opened> open_and_look(const container& c) {
+  end_stuck_monitor(c);
   opened o{open_container(c), {}};
   if (!o.lxc) return fail(errc::refused, "liblxc failed to create the container object");
   o.is = standing_of(o.lxc.get(), container_directory(c.data_dir, c.id));

@@ -89,6 +89,20 @@ class Tenants(OneServer):
             return self.used_mib("a") == 14
         wait_for(is_measured, 90, 0.5)
 
+    def test_refused_launches_leave_no_more_shared_images_than_the_limit(self):
+        self.api.done("PATCH", "/1.0/projects/a", {"config": {"features.images": "false"}})
+        self.api.done("POST", "/1.0/projects", {"name": "server", "config": {"features.images": "true"}})
+        source = {"type": "image", "mode": "pull", "protocol": "incus", "server": f"https://{self.member.address}", "project": "server",
+                  "certificate": self.api.get("/1.0").metadata["environment"]["certificate"]}
+        images = []
+        for size_mib in (29, 29, 31):
+            content = unified(os.urandom(size_mib * MIB))
+            self.api.done("POST", "/1.0/images?project=server", content, headers={**BINARY, "X-Incus-public": "true"})
+            images.append(fingerprint_of(content))
+            self.assertIn("limits.disk", failure_of(self.tenant, "POST", "/1.0/instances?project=a", {
+                "name": "c1", "source": {**source, "fingerprint": images[-1]}}))
+        self.assertEqual(self.api.get("/1.0/images").metadata, [f"/1.0/images/{images[1]}"])
+
     def test_disk_image_counts_at_its_virtual_size(self):
         qcow2_header = struct.pack(">4sIQIIQ", b"QFI\xfb", 2, 0, 0, 16, 40 * MIB).ljust(512, b"\0")
         image = archive({"metadata.yaml": METADATA, "rootfs.img": qcow2_header})

@@ -1,9 +1,16 @@
 #include "actors/workflows/images/image_resolution.hpp"
 
+#include "actors/state/restrictions/image_usage.hpp"
 #include "actors/workflows/images/image_pull.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/listed_images.hpp"
+#include "schemas/projects.hpp"
+#include "storage/threads/shared_map.hpp"
+
+#include <algorithm>
 
 namespace muster::workflows {
 
@@ -48,6 +55,43 @@ result<image> pull_first_available(const context& ctx, const caller& by, image_q
     if (pulled || pulled.error().code != errc::not_found) break;
   }
   return pulled;
+}
+
+status bound_shared_downloads(const context& ctx, const caller& by, project_id in,
+                              const std::string& fingerprint) {
+  static storage::shared_map<project_id, std::vector<std::string>> downloads;  // the newest first
+  const auto s = ctx.server().local_view();
+  const auto home = home_of(*s, in, "images");
+  const auto p = s->row<project>({}, {in.value});
+  const auto limit = p ? units::bytes(value_in(p->config, "limits.disk")) : std::nullopt;
+  if (!by.is_restricted() || !limit || home == in) return ok();
+  const auto find_counted = [&](const std::string& name) {
+    auto i = find_listed_image(*s, home, name);
+    return i && state::counts_towards_limit(*s, *p, *i) ? i : std::nullopt;
+  };
+  const auto all = downloads.update(in, [&](std::vector<std::string>& known) {
+    std::erase_if(known, [&](const auto& one) { return one == fingerprint || !find_counted(one); });
+    known.insert(known.begin(), fingerprint);
+    return known;
+  });
+  std::uint64_t unused_bytes = 0;
+  for (const auto& name : all) {
+    const auto i = find_counted(name);
+    if (!i || !s->referrers({table::image, name}, table::instance, std::nullopt, 1).empty() ||
+        std::ranges::contains(s->all<image_alias>(home), i->head.id, &image_alias::target))
+      continue;
+    if (unused_bytes + i->size_bytes <= *limit) {
+      unused_bytes += i->size_bytes;
+      continue;
+    }
+    warn_on_error(ctx.submit(internal_caller("images"), erase_object{key_of(*i), {}}),
+                  "Failed to delete the unused image " + name.substr(0, 12));
+    if (name == fingerprint)
+      return fail(errc::bad_request, "The image would take " + std::to_string(i->size_bytes >> 10) +
+                                         " KiB, more than limits.disk of project " +
+                                         in_quotes(p->name));
+  }
+  return ok();
 }
 
 }  // namespace muster::workflows

@@ -38,11 +38,13 @@ std::optional<response> create_from_registry(api& a, const request& r, const sta
   o.resources["instances"] = {state::path_of(s, *first)};
   return a.start_operation(
       std::move(o),
-      [&a, by = a.for_whom(r), quest = *quest, where, asked, name = first->name,
-       architectures = *architectures, read = std::move(read),
+      [&a, by = a.for_whom(r), quest = *quest, where, asked, in = first->head.project,
+       name = first->name, architectures = *architectures, read = std::move(read),
        start = body.flag("start")](auto& h) -> status {
         const auto pulled =
             workflows::pull_first_available(a.work(), by, quest, architectures, where, h);
+        if (pulled)
+          MUSTER_TRY(workflows::bound_shared_downloads(a.work(), by, in, pulled->fingerprint));
         const auto now = a.server().local_view();
         auto i = pulled ? read(*now, *pulled) : pulled.error();
         MUSTER_TRY(i);

@@ -77,8 +77,12 @@ result<image> resolve_image(api& a, const request& r, const state_view& s,
     query->of_vm = of_vm;
     const auto architectures = wanted_architectures();
     MUSTER_TRY(architectures);
-    return workflows::resolve_remote_image(a.work(), a.for_whom(r), s, where, *std::move(query),
-                                           *architectures);
+    auto found = workflows::resolve_remote_image(a.work(), a.for_whom(r), s, where,
+                                                 *std::move(query), *architectures);
+    MUSTER_TRY(found);  // an image from a registry has been pulled already
+    MUSTER_TRY(workflows::bound_shared_downloads(a.work(), a.for_whom(r), api::project_of(s, r, ""),
+                                                 found->fingerprint));
+    return found;
   }
   if (const auto alias = source.text("alias"); wanted.empty() && !alias.empty())
     if (const auto found = s.by_name<image_alias>(where, alias))
@@ -121,10 +125,12 @@ result<workflows::image_source> image_source_of(api& a, const request& r, const 
   MUSTER_TRY(query);
   query->of_vm = is_machine(i);
   query->architecture = i.architecture;
-  return workflows::image_source([&a, by = a.for_whom(r), query = *query, in = i.head.project,
-                                  wanted = i.image_fingerprint](node::operations::handle& h) {
-    return workflows::ensure_image(a.work(), by, query, in, wanted, h);
-  });
+  return workflows::image_source(
+      [&a, by = a.for_whom(r), query = *query, in = i.head.project,
+       wanted = i.image_fingerprint](node::operations::handle& h) -> status {
+        MUSTER_TRY(workflows::ensure_image(a.work(), by, query, in, wanted, h));
+        return workflows::bound_shared_downloads(a.work(), by, in, wanted);
+      });
 }
 
 workflows::placement_options requested_placement(const api& a, const request& r) {

@@ -116,9 +116,9 @@ result<calls::find_later_files::reply> serve(const context& ctx, const incoming&
                                              const calls::find_later_files& r) {
   const auto i = find_instance(ctx, r.of);
   MUSTER_TRY(i);
-  return calls::find_later_files::reply{
-      instances::find_files_after_lost_move(*i, ctx.server().self(), ctx.server().data_dir())
-          .has_value()};
+  const auto found =
+      instances::find_files_after_lost_move(*i, ctx.server().self(), ctx.server().data_dir());
+  return calls::find_later_files::reply{found ? found->who.generation : 0};
 }
 
 }  // namespace

@@ -22,6 +22,6 @@ MUSTER_MESSAGE(replicas::calls::confirm_replicas::reply, ConfirmedReplicas, (acc
                (clock_ms, ClockMs))
 MUSTER_MESSAGE(replicas::calls::prepare_failover, PrepareFailover, (of, Of))
 MUSTER_MESSAGE(replicas::calls::find_later_files, FindLaterFiles, (of, Of))
-MUSTER_MESSAGE(replicas::calls::find_later_files::reply, LaterFiles, (exist, Exist))
+MUSTER_MESSAGE(replicas::calls::find_later_files::reply, LaterFiles, (generation, Generation))
 MUSTER_MESSAGE(replicas::calls::compare_replica, CompareReplica, (of, Of), (generation, Generation),
                (tree, Tree), (number, Number), (age_ms, AgeMs))

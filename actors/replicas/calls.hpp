@@ -95,7 +95,7 @@ struct compare_replica {
 /// Asks whether the member has files of a later generation than the instance's record names.
 struct find_later_files {
   struct reply {
-    bool exist = false;
+    std::uint64_t generation = 0;  ///< 0 if it has none
   };
   rpc::object_ref of{};
 };

@@ -21,4 +21,4 @@ struct ConfirmedReplicas { accepted @0 :List(UInt64); clockMs @1 :UInt64; }
 struct PrepareFailover { of @0 :Rpc.ObjectRef; }
 struct CompareReplica { of @0 :Rpc.ObjectRef; generation @1 :UInt64; tree @2 :Text; number @3 :UInt64; ageMs @4 :UInt64; }
 struct FindLaterFiles { of @0 :Rpc.ObjectRef; }
-struct LaterFiles { exist @0 :Bool; }
+struct LaterFiles { generation @0 :UInt64; }

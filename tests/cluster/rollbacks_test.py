@@ -317,8 +317,9 @@ class LostMove(DisasterTest):
         put_backs = [self.copy_disks(server, server.dir) for server in servers]
         self.holder.power_off()
         self.cluster.leader([self.asked, servers[2]])
-        for line in ("stop -f db", f"move db --target {self.asked.name}", "start db"):
-            self.incus(*line.split())
+        for target in (self.asked, servers[2], self.asked):
+            for line in ("stop -f db", f"move db --target {target.name}", "start db"):
+                self.incus(*line.split())
         self.newest = self.write("db"), self.write_volume("logs")
         self.wait_until_idle(self.asked)
         wait_for(lambda: not glob.glob(f"{self.disk_of(servers[2])}/containers/*/upper"), DEADLINE_S)
@@ -342,9 +343,44 @@ class LostMove(DisasterTest):
         self.asked.wait_ready()
         self.wait_problem("failed_over")
         later.start().wait_ready()
-        self.assertIn("instance default/db-before-failover", self.wait_problem("files_unlisted")["cause"])
+        wait_for(lambda: "instance default/db-before-failover" in self.wait_problem("files_unlisted")["cause"], DEADLINE_S, 0.5)
         self.recover_files(later)
         self.assertEqual((self.text_of("db-before-failover"), self.text_of(("data", "logs-before-failover"))), self.newest)
+        for target in (later.name, "n3"):
+            for line in ("stop -f db", f"move db --target {target}", "start db"):
+                self.incus(*line.split())
+        self.assertEqual(self.text_of("db-before-failover"), self.newest[0])
+
+
+class LostFailover(DisasterTest):
+    def test_member_with_the_latest_files_continues_although_it_starts_last(self):
+        servers = self.start(3, {"cluster.healing_threshold": "10"})
+        self.launch("db", servers[2], {**PROTECTED, "cluster.replicas": "2"})
+        self.sync("db", 2)
+        put_backs = [self.copy_disks(server, server.dir) for server in servers]
+        for line in ("stop -f db", "move db --target n2", "start db"):
+            self.incus(*line.split())
+        self.sync("db", 2)
+        wait_for(lambda: not glob.glob(f"{self.disk_of(servers[2])}/containers/*/upper"), DEADLINE_S)
+        wait_for(lambda: "volatile.healing.guarded" in self.shown("db")["config"], DEADLINE_S, 0.3)
+        servers[1].power_off()
+        wait_for(lambda: self.shown("db").get("location", "n2") != "n2", DEADLINE_S, 0.3)
+        location = self.wait_running("db")
+        last, = (server for server in servers if server.name == location)
+        newest = self.write("db")
+        self.wait_until_idle(last)
+        for server in (servers[0], servers[2]):
+            server.power_off()
+        for put_back in put_backs:
+            put_back()
+        for server in servers:
+            if server is not last:
+                server.start()
+        time.sleep(5)
+        last.start().wait_ready()
+        self.asked = last
+        self.wait_running("db")
+        self.assertEqual(self.running_texts(), [newest])
 
 
 class OlderBtrfsPool(DisasterTest):

@@ -46,6 +46,16 @@ constexpr auto sweep_time_max = 10min;
 constexpr auto quick_time_max = 30s;
 constexpr auto silence_max = 2min;  ///< of work that takes as long as there are files
 
+/// An available pool without the instance's directory has lost the files: the pool is in memory, or
+/// the pool or the data directory was set back.
+void remove_dangling_link(directory_store& store, const container& c) {
+  const std::filesystem::path link = container_directory(c.data_dir, c.id);
+  std::error_code none;
+  if (std::filesystem::is_symlink(link, none) && !std::filesystem::exists(link, none) &&
+      store.check_pool(pool_of(c.data_dir, c.id)))
+    std::filesystem::remove(link, none);
+}
+
 }  // namespace
 
 status directory_store::run(const container& c, const box::request& command) {
@@ -408,6 +418,7 @@ status directory_store::send(const container& c,
 
 result<layout> directory_store::layout_for(const container& c) {
   if (auto there = check_pool(c.pool); !there) return there.error();
+  remove_dangling_link(*this, c);
   if (auto made = make_directory(c); !made) return made.error();
   if (auto aside = set_strangers_aside(c); !aside) return aside.error();
   return layout_on(c, pool_of(data_dir_, c.id), container_directory(data_dir_, c.id));
@@ -424,6 +435,11 @@ status directory_store::receive_transfer(const container& c, layout how, std::ui
         errc::refused,
         directory +
             " contains instance files that no other member has taken over: move them elsewhere");
+  if (who && who->generation > c.generation)
+    return fail(errc::refused,
+                directory +
+                    " contains later files of the instance, from before the cluster's records were "
+                    "set back. Try again once \"incus admin recover\" on that member offers them");
   if (who)
     if (auto left = discard_outdated_files(c); !left) return left;
   auto can = layout_for(c);
@@ -459,12 +475,7 @@ status directory_store::discard_outdated_files(const container& c) {
 
 status directory_store::remove(const container& c) {
   release(c);
-  // A pool that is in its place and has no files of it has lost them, as one in memory does.
-  const std::filesystem::path link = container_directory(data_dir_, c.id);
-  std::error_code none;
-  if (std::filesystem::is_symlink(link, none) && !std::filesystem::exists(link, none) &&
-      check_pool(pool_of(data_dir_, c.id)))
-    std::filesystem::remove(link, none);
+  remove_dangling_link(*this, c);
   return run(c, box::remove{c});
 }
 

@@ -40,6 +40,7 @@ namespace fs = std::filesystem;
 namespace {
 
 constexpr const char* failover_suffix = "-before-failover";
+constexpr const char* branch_infix = ".of-lost-move-";
 
 /// Its snapshots and backups.
 std::vector<object> kept_of(const state_view& s, const object& row) {
@@ -210,13 +211,42 @@ last_record current_record(const state_view& s, const object& row) {
   return now;
 }
 
-bool is_abandoned_branch(const state_view& s, const lost_one& found) {
-  const auto* was = std::get_if<instance>(&found.was.row);
-  const auto now = was ? s.row<instance>(was->head.project, was->head.id) : std::nullopt;
-  return now && now->uuid == found.who.instance && now->generation == found.who.generation &&
-         now->generation == was->generation && now->owner != was->owner &&
-         std::ranges::contains(now->lost, now->generation - 1) && !awaits_promotion(*now) &&
-         now->status != instance_status::error && s.row<member>({}, {was->owner.value});
+std::vector<lost_one> find_abandoned_branches(const state_view& s, member_id self,
+                                              const std::string& data_dir) {
+  const auto is_skipped = [&](const fs::path& directory, const container_identity& who,
+                              table what) {
+    if (what != table::instance) return true;
+    const auto rows =
+        s.referring<instance>(by_id(table::instance, container_of_name(directory.filename())));
+    return rows.empty() || rows[0].uuid != who.instance || rows[0].owner == self ||
+           rows[0].generation > who.generation || awaits_promotion(rows[0]) ||
+           rows[0].status == instance_status::error || !check_nothing_held(s, rows[0]) ||
+           storage::shared_pool_at(directory.parent_path());
+  };
+  auto all = find_stored_objects(data_dir, pool_names(s), is_skipped);
+  // The files of a move that is under way or was aborted have never had a record here.
+  std::erase_if(all, [&](const lost_one& one) {
+    const auto& was = std::get<instance>(one.was.row);
+    return was.owner != self || was.generation != one.who.generation;
+  });
+  return all;
+}
+
+status set_branch_aside(const lost_one& branch, const std::string& data_dir) {
+  const auto held = container_lock::take(branch.folder, container_lock::when_held::refuse);
+  MUSTER_TRY(held);
+  if (const auto run = load_run_mark(branch.folder); run && life_of(*run) != life::ended)
+    return fail(errc::busy, "an instance is still running from " + branch.folder);
+  const auto aside = branch.folder + branch_infix + branch.who.birth;
+  if (::rename(branch.folder.c_str(), aside.c_str()) != 0)
+    return fail(errc::refused, "cannot move " + branch.folder + ": " + std::strerror(errno));
+  remove_link(data_dir, branch);
+  storage::remove_provenance(data_dir, branch.folder);
+  return storage::sync_directory(fs::path(aside).parent_path());
+}
+
+bool is_branch_set_aside(const lost_one& found) {
+  return fs::path(found.folder).filename().string().contains(branch_infix);
 }
 
 std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir) {
@@ -227,10 +257,7 @@ std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir
     // In a shared pool, the files have gone with the record.
     const bool is_own = storage::is_created_here(data_dir, directory, who.birth) ||
                         storage::shared_pool_at(directory.parent_path());
-    if (!has_record(s, container_of_name(name), who, is_own)) return false;
-    if (storage::shared_pool_at(directory.parent_path())) return true;
-    auto was = read_last_record(directory);
-    return !was || !is_abandoned_branch(s, {{}, directory, who, *std::move(was)});
+    return has_record(s, container_of_name(name), who, is_own);
   };
   auto all = find_stored_objects(data_dir, pool_names(s), is_known);
   // Under its old name, a move of the instance to this member would attach the outdated copy.
@@ -238,7 +265,7 @@ std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir
     if (auto* v = std::get_if<volume>(&one.was.row); v && has_successor(s, *v))
       set_apart(*v, failover_suffix);
   for (auto& one : all) {
-    if (!has_failed_over(s, one) && !is_abandoned_branch(s, one)) continue;
+    if (!has_failed_over(s, one) && !is_branch_set_aside(one)) continue;
     deleted_one left{.what = std::move(one), .is_left_behind = true};
     set_apart(std::get<instance>(left.what.was.row), failover_suffix);
     set_volumes_apart(s, left);

@@ -19,9 +19,13 @@ last_record current_record(const state_view& s, const object& row);
 /// the records say that their files are lost.
 std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir);
 
-/// Returns whether the files are from a move that the records lack, while the instance has got the
-/// same generation again on another member.
-bool is_abandoned_branch(const state_view& s, const lost_one& found);
+/// Returns the directories in which this member has run an instance after a move or failover that
+/// the records lack, while the instance has continued on another member.
+std::vector<lost_one> find_abandoned_branches(const state_view& s, member_id self,
+                                              const std::string& data_dir);
+/// Renames such a directory, so that `find_lost` offers it as a copy and no cleanup touches it.
+status set_branch_aside(const lost_one& branch, const std::string& data_dir);
+bool is_branch_set_aside(const lost_one& found);
 
 /// A directory of an instance or volume that has no record and cannot be recovered.
 struct unusable_directory {

@@ -250,7 +250,8 @@ status accept_own_files(const context& ctx, const caller& by, const row_key& of,
 }
 
 std::optional<object> held_record_for(const state_view& s, member_id self, const lost_one& found) {
-  if (found.who.cluster != cluster_of(s)) return std::nullopt;
+  if (found.who.cluster != cluster_of(s) || instances::is_branch_set_aside(found))
+    return std::nullopt;
   const auto is_held = [&](const object& row) {
     const auto fault = fault_of(s, row);
     return fault != file_fault::none && fault != file_fault::lost;

@@ -18,8 +18,6 @@
 #include "schemas/only_copies.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/replica_policy.hpp"
-#include "storage/identity.hpp"
-#include "storage/instances/trash.hpp"
 #include "storage/owners/hanging_pools.hpp"
 #include "storage/owners/provenance.hpp"
 
@@ -67,12 +65,14 @@ bool is_recorded_as_down(const state_view& s, member_id id) {
   return s.row<member_standing>({}, {id.value}).value_or(member_standing{}).is_offline;
 }
 
-/// Returns whether the instance may have moved to another member in the lost part of the records.
-/// That member then continues from its own files. A member that is still starting is waited for.
-bool may_have_moved(const context& ctx, const state_view& s, const instance& i) {
+/// Returns whether another member may have files that are later than `generation`, from a move in
+/// the lost part of the records. That member then continues. A member that is starting is waited
+/// for.
+bool may_have_moved(const context& ctx, const state_view& s, const instance& i,
+                    std::uint64_t generation) {
   std::vector<member> asked;
   for (auto& m : s.all<member>()) {
-    if (m.id() == i.owner || m.is_witness || is_lost(m)) continue;
+    if (m.id() == ctx.server().self() || m.is_witness || is_lost(m)) continue;
     if (ctx.online().contains(m.id()))
       asked.push_back(std::move(m));
     else if (has_lost_files(s, i) && !is_recorded_as_down(s, m.id()))
@@ -81,7 +81,8 @@ bool may_have_moved(const context& ctx, const state_view& s, const instance& i) 
   const auto said = ctx.peers().query_each(
       asked, [&](const member&) { return replicas::calls::find_later_files{rpc::ref_of(i)}; },
       std::chrono::seconds(2));
-  return std::ranges::any_of(said, [](const auto& one) { return one && one->exist; });
+  return std::ranges::any_of(said,
+                             [&](const auto& one) { return one && one->generation > generation; });
 }
 
 /// Takes over an instance that its recorded owner holds, if it has moved to this member since.
@@ -96,7 +97,7 @@ status continue_after_lost_move(const context& ctx, const instance& held) {
   MUSTER_TRY(read);
   const auto i = read->state->row<instance>(held.head.project, held.head.id);
   const auto found = i && state::may_yield_to_replica(*read->state, *i) ? find(*i) : std::nullopt;
-  if (!found) return ok();
+  if (!found || may_have_moved(ctx, *read->state, *i, found->who.generation)) return ok();
   const auto by = internal_caller("rollback");
   MUSTER_TRY(accept_found_files(ctx, by, *i, *found, replica_rank::kept));
   MUSTER_TRY(ctx.submit(
@@ -123,7 +124,7 @@ status resolve_rollback(const context& ctx, const instance& held) {
   if (!i || i->generation != held.generation || check_nothing_held(s, *i)) return ok();
   const auto recorded = position_of(s, *i).value_or(file_position{});
   const bool is_ahead = has_file_fault(s, *i, file_fault::newer);
-  if (!is_ahead && may_have_moved(ctx, s, *i)) return ok();
+  if (!is_ahead && may_have_moved(ctx, s, *i, i->generation)) return ok();
   if (!recorded.newer_replicas.empty())
     return recorded.has_diverged || is_ahead
                ? ok()
@@ -163,14 +164,8 @@ std::vector<std::string> unlisted_files(const acting_member& me, const std::stri
   for (const auto& one : instances::find_lost(*me.view, data_dir)) {
     const auto* i = std::get_if<instance>(&one.was.row);
     const auto rows = me.view->referring<instance>(by_uuid(i ? i->uuid : ""));
-    const bool has_other_files = !rows.empty() && rows.front().status != instance_status::error;
-    // The marker keeps the files in the trash for a week if the instance ever moves here.
-    if (instances::is_abandoned_branch(*me.view, one)) {
-      ignore_error(storage::write_file_durably(one.folder + instances::lost_name, ""),
-                   "the next pass finds the same files");
-      all.push_back(instances::inventory_title(one.was.in, one.was.row));
-      continue;
-    }
+    const bool has_other_files = !rows.empty() && rows.front().status != instance_status::error &&
+                                 !instances::is_branch_set_aside(one);
     if (!has_other_files && !held_record_for(*me.view, me.self, one) &&
         !storage::is_created_here(data_dir, one.folder, one.who.birth))
       all.push_back(instances::inventory_title(one.was.in, one.was.row));
@@ -180,6 +175,27 @@ std::vector<std::string> unlisted_files(const acting_member& me, const std::stri
       all.push_back("replica of " + instances::inventory_title(one.records->in, one.records->row));
   std::ranges::sort(all);
   return all;
+}
+
+/// Sets aside the branches that were found in the pass before, too: the owner needs a moment after
+/// its start to notice a rollback. Returns the directories that are left for the next pass.
+std::set<std::string> set_branches_aside(const context& ctx, const std::set<std::string>& before) {
+  const auto& data_dir = ctx.server().data_dir();
+  const auto me =
+      before.empty() || ctx.server().wait_readable() ? ctx.server().acting() : std::nullopt;
+  if (!me) return before;
+  std::set<std::string> left;
+  for (const auto& branch : instances::find_abandoned_branches(*me->view, me->self, data_dir)) {
+    const auto& was = head_of(branch.was.row);
+    const auto rows = me->view->referring<instance>(by_id(table::instance, was.id));
+    if (!ctx.online().contains(rows.front().owner)) continue;
+    if (!before.contains(branch.folder))
+      left.insert(branch.folder);
+    else
+      reconcile::record_job({"set aside the files in " + branch.folder},
+                            instances::set_branch_aside(branch, data_dir));
+  }
+  return left;
 }
 
 }  // namespace
@@ -199,13 +215,16 @@ periodic_settings make_rollback_resolver(const context& ctx, raft::stop_member s
 }
 
 periodic_settings make_unlisted_files_warning(const context& ctx, raft::stop_member stop) {
-  const auto pass = [&ctx, last = std::make_shared<std::vector<std::string>>()] {
+  const auto pass = [&ctx, last = std::make_shared<std::vector<std::string>>(),
+                     branches = std::make_shared<std::set<std::string>>()] {
     constexpr std::chrono::milliseconds soon{5000};
     const auto& data_dir = ctx.server().data_dir();
     const auto me = ctx.server().acting();
     if (!me || !supports(*me->view, feature::surviving_disks) ||
         !storage::hanging_pools(data_dir).empty())
       return soon;
+    *branches = set_branches_aside(ctx, *branches);
+    if (!branches->empty()) return 2 * soon;
     const auto found = unlisted_files(*me, data_dir);
     if (std::exchange(*last, found) != found) return soon;  // an operation may be under way
     const auto text = "These have no record, or a record without files: " + listed_names(found);

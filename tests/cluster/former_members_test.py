@@ -132,7 +132,8 @@ class StuckMonitor(DisasterTest):
         with open(f"{directory}/monitor.pid", encoding="utf-8") as f:
             monitor = f.read().strip()
         # A stopped monitor answers no request and does not reap its child, like a monitor that waits for a dead child.
-        server.run("sh", "-c", f"kill -STOP {monitor}; kill -KILL $(cat /proc/{monitor}/task/{monitor}/children); sed -i '/^init:/d; /^monitor:/d' {directory}/run")
+        server.run("sh", "-c", f"kill -STOP {monitor}; kill -KILL $(cat /proc/{monitor}/task/{monitor}/children)")
+        server.run("sed", "-i", "/^init:/d; /^monitor:/d", f"{directory}/run")
         server.start().wait_ready()
         self.wait_running("db")
         self.assertEqual(self.running_texts(), [text])

@@ -14,6 +14,7 @@
 #include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/move_state.hpp"
+#include "schemas/relations/identities.hpp"
 #include "storage/instances/position_files.hpp"
 #include "storage/instances/sync_history_files.hpp"
 #include "storage/owners/provenance.hpp"

@@ -17,6 +17,7 @@
 #include "schemas/intent.hpp"
 #include "schemas/only_copies.hpp"
 #include "schemas/problems/warning_types.hpp"
+#include "schemas/relations/identities.hpp"
 #include "schemas/replica_policy.hpp"
 #include "storage/owners/hanging_pools.hpp"
 #include "storage/owners/provenance.hpp"

@@ -360,6 +360,7 @@ class LostFailover(DisasterTest):
         put_backs = [self.copy_disks(server, server.dir) for server in servers]
         for line in ("stop -f db", "move db --target n2", "start db"):
             self.incus(*line.split())
+        between = self.write("db")
         self.sync("db", 2)
         wait_for(lambda: not glob.glob(f"{self.disk_of(servers[2])}/containers/*/upper"), DEADLINE_S)
         wait_for(lambda: "volatile.healing.guarded" in self.shown("db")["config"], DEADLINE_S, 0.3)
@@ -381,6 +382,31 @@ class LostFailover(DisasterTest):
         self.asked = last
         self.wait_running("db")
         self.assertEqual(self.running_texts(), [newest])
+        self.recover_files(servers[1])
+        self.assertEqual(self.text_of("db-before-failover"), between)
+
+
+class LostMoveAndOlderPool(DisasterTest):
+    def test_later_files_are_offered_with_their_volume_if_the_instance_runs_on_its_old_files(self):
+        servers = self.start(3)
+        self.launch("web", servers[2], volume="www")
+        put_backs = [self.copy_disks(server, server.dir) for server in servers[:2]]
+        put_backs.append(self.copy_disks(servers[2], servers[2].dir, self.disk_of(servers[2])))
+        for line in ("stop -f web", "move web --target n1", "start web"):
+            self.incus(*line.split())
+        newest = self.write("web"), self.write_volume("www")
+        self.wait_until_idle(servers[0])
+        for server in servers:
+            server.power_off()
+        for put_back in put_backs:
+            put_back()
+        for server in servers:
+            server.start()
+        self.asked.wait_ready()
+        wait_for(lambda: "instance default/web-before-failover" in self.wait_problem("files_unlisted")["cause"], DEADLINE_S, 0.5)
+        self.recover_files(servers[0])
+        self.incus("start", "web-before-failover")
+        self.assertEqual(self.incus("exec", "web-before-failover", "--", "cat", "/text", "/data/text"), "".join(newest))
 
 
 class OlderBtrfsPool(DisasterTest):

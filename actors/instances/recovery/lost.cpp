@@ -260,16 +260,24 @@ std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir
     return has_record(s, container_of_name(name), who, is_own);
   };
   auto all = find_stored_objects(data_dir, pool_names(s), is_known);
-  // Under its old name, a move of the instance to this member would attach the outdated copy.
-  for (auto& one : all)
-    if (auto* v = std::get_if<volume>(&one.was.row); v && has_successor(s, *v))
-      set_apart(*v, failover_suffix);
+  std::vector<volume_key> of_branches;
   for (auto& one : all) {
-    if (!has_failed_over(s, one) && !is_branch_set_aside(one)) continue;
+    const bool is_branch = is_branch_set_aside(one);
+    if (!is_branch && !has_failed_over(s, one)) continue;
     deleted_one left{.what = std::move(one), .is_left_behind = true};
     set_apart(std::get<instance>(left.what.was.row), failover_suffix);
-    set_volumes_apart(s, left);
+    for (auto& key : set_volumes_apart(s, left))
+      if (is_branch) of_branches.push_back(std::move(key));
     one = std::move(left.what);
+  }
+  // Under its old name, a move of the instance to this member would attach the outdated copy.
+  for (auto& one : all) {
+    auto* v = std::get_if<volume>(&one.was.row);
+    const auto names_volume = [&](const volume_key& key) {
+      return key.pool == one.pool && key.name == name_apart(v->name, failover_suffix);
+    };
+    if (v && (has_successor(s, *v) || std::ranges::any_of(of_branches, names_volume)))
+      set_apart(*v, failover_suffix);
   }
   return all;
 }

@@ -430,6 +430,14 @@ class OlderBtrfsPool(DisasterTest):
         self.wait_running("db")
         self.assertEqual(self.running_texts(), [newer])
 
+    def test_reset_keeps_the_disk_that_an_operator_has_mounted_for_the_loop_files(self):
+        server, = self.start(1)
+        os.mkdir(disk := f"{server.dir}.loop-files")
+        server.run("mount", "--bind", "--mkdir", disk, f"{server.dir}/disks")
+        self.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs", "config": {"size": "512MiB"}})
+        self.reset(server)
+        self.assertEqual(server.run("ls", f"{server.dir}/disks").split(), ["fast.img"])
+
     def test_reset_names_a_pool_that_it_cannot_list(self):
         server, = self.start(1)
         self.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs", "config": {"size": "512MiB"}})

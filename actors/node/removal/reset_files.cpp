@@ -5,13 +5,17 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/driver_volumes/mount_points.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/provenance.hpp"
 
 #include <algorithm>
+#include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include <ranges>
+#include <sys/mount.h>
 #include <vector>
 
 namespace muster::node {
@@ -92,8 +96,17 @@ status let_go(const std::string& data_dir, aside what) {
   for (const char* pid_file : {paths::keepalived_pid, paths::bird_pid})
     if (auto stopped = host_net::daemon_program(data_dir + pid_file).stop(); !stopped)
       return stopped;
-  return instances::unmount_below(what == aside::everything ? data_dir
-                                                            : at(data_dir, "containers"));
+  if (what != aside::everything) return instances::unmount_below(at(data_dir, "containers"));
+  std::error_code none;
+  const auto top = fs::canonical(data_dir, none);
+  for (const fs::path point : storage::mount_points_below(data_dir) | std::views::reverse) {
+    // An operator may have mounted a disk on a directory that stays, such as that of the loop
+    // files.
+    if (point == top || (point.parent_path() == top && !goes(point.filename(), what))) continue;
+    if (::umount2(point.c_str(), UMOUNT_NOFOLLOW) != 0)
+      return fail(errc::refused, "cannot unmount " + point.string() + ": " + std::strerror(errno));
+  }
+  return ok();
 }
 
 }  // namespace

@@ -143,12 +143,15 @@ bool has_successor(const state_view& s, const volume& was) {
          now->head.modified_ms > was.head.modified_ms;
 }
 
-/// Returns whether these are the last files of an instance that has continued from a replica.
+/// Returns whether the instance has continued from other files since it had these: after a
+/// failover, or in a part of the records that was lost.
 bool has_failed_over(const state_view& s, const lost_one& found) {
   const auto* was = std::get_if<instance>(&found.was.row);
   return was && std::ranges::any_of(s.referring<instance>(by_uuid(was->uuid)), [&](const auto& i) {
            return i.head.id == was->head.id && i.status != instance_status::error &&
-                  !has_lost_files(s, i) && std::ranges::count(i.lost, found.who.generation) != 0;
+                  !has_lost_files(s, i) &&
+                  (std::ranges::contains(i.lost, found.who.generation) ||
+                   (found.who.generation < i.generation && i.status != instance_status::creating));
          });
 }
 

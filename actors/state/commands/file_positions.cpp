@@ -4,7 +4,6 @@
 #include "actors/state/commands/remaking.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
-#include "actors/state/log_rules.hpp"
 #include "actors/state/networks/network_changes.hpp"
 #include "actors/state/references/volume_replicas.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
@@ -76,12 +75,6 @@ instance with_accepted_files(const instance& old, const instance& found) {
     next.status = instance_status::stopped;
     next.claims.clear();
     std::ranges::replace(next.holders, next.owner, old.owner);
-    // Other members may still have the generations between the record and the accepted files.
-    const auto accepted = next.generation - 1;
-    const auto count = std::min<std::uint64_t>(accepted, log_rules::lost_kept);
-    for (auto skipped = std::max(old.generation, accepted - count); skipped < accepted; ++skipped)
-      next.lost.push_back(skipped);
-    while (next.lost.size() > log_rules::lost_kept) next.lost.erase(next.lost.begin());
   }
   next.seeded.clear();
   return next;

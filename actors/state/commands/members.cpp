@@ -91,6 +91,14 @@ void keep_lost_volume(transaction& tx, volume v, const member& successor) {
   mark_volume_lost(tx, v, "Its server, " + successor.name + ", was replaced.");
 }
 
+/// Keeps the records of the backups that the member stores for the instances of other members.
+void pass_backups_on(transaction& tx, member_id old, member_id successor) {
+  for (auto stored : tx.referring<backup>(by_id(table::member, old))) {
+    stored.stored_on = successor;
+    tx.put(stored);
+  }
+}
+
 /// The successor may or may not have the old member's disk. The records of that member's instances
 /// and volumes stay without files, until `incus admin recover` finds the files.
 void take_the_place_of(transaction& tx, member_id old, const member& successor) {
@@ -101,6 +109,7 @@ void take_the_place_of(transaction& tx, member_id old, const member& successor) 
   // At the same address, musterd does not start while the old member's instances run.
   if (gone && gone->address != successor.address) begin_pending_failovers(tx, *gone, false);
   reassign_shared_objects(tx, old, fresh);
+  if (keeps_records) pass_backups_on(tx, old, fresh);
   if (gone) keep_replicated_instances(tx, *gone);
   if (keeps_records) pass_replicas_on(tx, old, fresh);
   for (auto i : tx.referring<instance>(lost)) {

@@ -3,6 +3,7 @@
 #include "actors/state/commands/file_positions.hpp"
 #include "actors/state/healing_conditions.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
+#include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/completion_guard.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/members/failover_order.hpp"
@@ -154,10 +155,22 @@ private:
   [[nodiscard]] status hand_over(const state_view& s, const assessed& one) const {
     if (!failover::needs_placement(s, one)) return failover::promote_replica(ctx_, by_, one, how_);
     if (!one.start) return one.start.error();
-    return failover::is_recreated(s, one.row)
-               ? recreate_elsewhere(ctx_, by_, s, one.row, lost_, *one.start)
-               : reassign_shared(ctx_, by_, s, one.row, lost_, *one.start,
-                                 how_.assumed.is_requested);
+    if (!failover::is_recreated(s, one.row))
+      return reassign_shared(ctx_, by_, s, one.row, lost_, *one.start, how_.assumed.is_requested);
+    MUSTER_TRY(recreate_elsewhere(ctx_, by_, s, one.row, lost_, *one.start));
+    // The problem of an outage names its failovers, but an excluded member has no such problem.
+    if (state::is_raised(s, warning_type::disk_outdated, lost_.id(), {}) &&
+        supports(s, feature::surviving_disks))
+      warn_on_error(
+          ctx_.submit(
+              by_,
+              raise_warning{
+                  warning_type::failed_over, one.start->target.id(), key_of(one.row),
+                  "The instance was recreated from its image, without the files that it had on " +
+                      lost_.name,
+                  severity::moderate}),
+          "Failed to record the loss of instance " + one.row.name);
+    return ok();
   }
 
   /// Ends the failover of a member that has come back, and restores its state. The instances that

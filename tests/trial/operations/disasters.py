@@ -121,6 +121,7 @@ def rejoin(trial, server, member):
         server.boot()
     if server.is_running():
         server.kill(signal.SIGTERM)
+    trial.messages.rebooted += [server] * 2  # the others lose the server when it stops, and again after the reset
     server.run(*server.muster_command("reset", "--yes", "--stop-containers"), timeout_s=300)
     server.start().wait_ready(60)
     must_succeed(trial, f"muster join on {server.name}", lambda: (token := member.command("token", server.name, "--replace"))
@@ -128,6 +129,15 @@ def rejoin(trial, server, member):
     pools = {"pools": [{"name": key.name} for key in trial.inventory.of("pool")]}
     must_succeed(trial, f"the search for files on {server.name}", lambda: send(server.client(), "POST", "/internal/recover/validate", pools))
     must_succeed(trial, f"incus admin recover on {server.name}", lambda: send(server.client(), "POST", "/internal/recover/import", pools))
+
+
+def delete_revived_objects(trial):
+    """A server that joins again also offers the replicas of instances that were deleted while it still had them."""
+    inventory = trial.read_inventory()
+    for kind in ("instance", "volume"):
+        for key, shown in inventory.of(kind).items():
+            if shown.get("status") == "Error" and key not in trial.state:
+                trial.log(f"    deletion of the revived {key} {send(trial.cluster.api, 'DELETE', key.url())}")
 
 
 def start_again(trial, disks):
@@ -174,9 +184,12 @@ def register_rollback(name, entries, *, sets_records_back, sets_pools_back):
             trial.expect("members", trial.busy_members)
             choose_newest_copies(trial, {key.name for key, shown in hosted.items() if shown.get("status") == "Stopped"})
             if must_rejoin:
+                delete_revived_objects(trial)
                 start_again(trial, hosted)
             clear_warnings(trial, "rolled_back")
             trial.failovers.poll()
+            for recreated in (one.instance for one in trial.failovers.recent if one.lost_since is None and one.instance in trial.recreatable):
+                replicated.pop(recreated, None)
             return Result(SUCCEEDED)
 
         def verify():
@@ -248,6 +261,7 @@ def lose_quorum(user):
         for server in (*(other for other in survivors if other is not first), *lost):
             rejoin(trial, server, first)
         trial.expect("members", trial.busy_members)
+        delete_revived_objects(trial)
         start_again(trial, disks)
         for key in trial.inventory.of("vault"):
             trial.log(f"    resumption of {key} {first.command('vault', 'run', key.name)}")

@@ -435,6 +435,7 @@ class OlderBtrfsPool(DisasterTest):
         os.mkdir(disk := f"{server.dir}.loop-files")
         server.run("mount", "--bind", "--mkdir", disk, f"{server.dir}/disks")
         self.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs", "config": {"size": "512MiB"}})
+        self.launch("db", server, pool="fast")
         self.reset(server)
         self.assertEqual(server.run("ls", f"{server.dir}/disks").split(), ["fast.img"])
 

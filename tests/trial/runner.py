@@ -223,6 +223,9 @@ class Trial:
                      or (action.result.outcome == FAILED and (had_fault or action.may_stop_halfway))]
         if had_fault or uncertain:
             self.expect("members", self.busy_members)
+        if uncertain:  # muster deletes a new instance that has not reached its member
+            self.expect("instances", lambda: [f"{key} is neither delivered nor deleted" for key, shown in self.read_inventory().of("instance").items()
+                                              if key not in self.state and "volatile.move.destination" in shown["config"]])
         self.unchecked |= self.with_volumes(model.roots_of(effect for action in actions for effect in action.effects))
         before, entries = self.inventory, {}
 

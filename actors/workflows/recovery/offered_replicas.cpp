@@ -3,6 +3,7 @@
 #include "actors/workflows/recovery/missing_volumes.hpp"
 #include "schemas/features.hpp"
 #include "schemas/file_positions.hpp"
+#include "schemas/move_state.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/volume_replicas.hpp"
 #include "storage/instances/replica_store.hpp"
@@ -69,6 +70,11 @@ result<adopt_replica> adoption_of(const state_view& s, member_id self,
     }
   };
   relocate(command.value);
+  // The record may be from the middle of a move, whose cleanup would delete the instance.
+  if (auto* i = std::get_if<instance>(&command.value)) {
+    apply_move_event(*i, move_event::abandoned);
+    i->config.erase(destination_key);
+  }
   std::ranges::for_each(command.kept, relocate);
   return command;
 }

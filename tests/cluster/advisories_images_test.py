@@ -216,7 +216,9 @@ class Images(Importing):
             for action in ("restart", "stop", "start"):
                 self.client().done("PUT", "/1.0/instances/evil/state", {"action": action, "force": True})
             place = self.directory("evil")
-            self.assertEqual([n for n in os.listdir(place) if os.path.islink(os.path.join(place, n))], [])
+            linked = {n: os.readlink(os.path.join(place, n)) for n in os.listdir(place) if os.path.islink(os.path.join(place, n))}
+            self.assertRegex(linked.pop("position", "0"), r"^[0-9 ]+$")  # muster stores these numbers as the text of a link
+            self.assertEqual(linked, {})
             self.assertEqual(os.listdir(self.target), [])
             self.drop("evil")
 

@@ -172,8 +172,7 @@ class Rejoin(ProtectedCluster):
 
         def recover():
             return server.unix(60).ask("POST", "/internal/recover/import", {"pools": [{"name": "default"}]}).json.get("error", "")
-        error = wait_for(lambda: (said := recover()).startswith("Not everything") and said, 30, 0.5)
-        self.assertRegex(error, '^Not everything was recovered; promoted: the instance exists as "promoted", [^;]* from /[^;]*$')
+        wait_for(lambda: recover() == "" and self.api.get("/1.0/instances/promoted-before-failover").status == 200, 30, 0.5)
         self.assertEqual(self.shown("renamed")["config"]["user.note"], "edited")
         self.act("renamed", "start")
         self.assertEqual((self.where("renamed")[0], self.shell("renamed", "cat /data /v/data").split()), ("n3", ["newest"] * 2))

@@ -216,6 +216,13 @@ class Trial:
             if not is_paused:
                 yield f"the operation \"{operation['description']}\" on {operation['member']} does not end"
 
+    def unfinished_creations(self):
+        """muster deletes a new instance whose files have not arrived, or that has not reached its member."""
+        for key, shown in self.read_inventory().of("instance").items():
+            if key not in self.state and ("volatile.move.destination" in shown["config"]
+                                          or b"files are not on this member" in self.cluster.api.get(key.url("/files", path="/")).body):
+                yield f"{key} is neither complete nor deleted"
+
     def check_effects(self, actions, had_fault):
         """Checks that successful operations have their effects, that refused operations have none, and that nothing else has changed."""
         self.expect("deadlines", lambda: [f"{action.text} did not end" for action in actions if action.result.outcome == TIMED_OUT], 0)
@@ -223,9 +230,8 @@ class Trial:
                      or (action.result.outcome == FAILED and (had_fault or action.may_stop_halfway))]
         if had_fault or uncertain:
             self.expect("members", self.busy_members)
-        if uncertain:  # muster deletes a new instance that has not reached its member
-            self.expect("instances", lambda: [f"{key} is neither delivered nor deleted" for key, shown in self.read_inventory().of("instance").items()
-                                              if key not in self.state and "volatile.move.destination" in shown["config"]])
+        if uncertain:
+            self.expect("instances", self.unfinished_creations)
         self.unchecked |= self.with_volumes(model.roots_of(effect for action in actions for effect in action.effects))
         before, entries = self.inventory, {}
 

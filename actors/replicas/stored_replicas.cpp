@@ -362,6 +362,14 @@ bool is_needed(const context& ctx, const state_view& s, object_id id, member_id 
   return !instances::may_drop_replica(here);
 }
 
+/// Returns whether the directory only has what this server has sent as an owner, and no replica.
+/// Such a directory is nobody's last copy, so it need not outlast a reset or a recovery.
+bool is_former_source(const std::string& store, const std::string& cluster) {
+  const auto sent = instances::load_sync_manifest(store, instances::sent_name);
+  return sent && sent->cluster == cluster &&
+         ::access((store + instances::manifest_name).c_str(), F_OK) != 0;
+}
+
 /// Moves the volumes of a promoted replica out of the replica's directory, before that directory is
 /// deleted. The volumes are still there if the instance was deleted before the promotion had moved
 /// its files into place.
@@ -401,7 +409,10 @@ void maintain_replicas(const context& ctx) {
     for (const auto& entry : std::filesystem::directory_iterator(above, none)) {
       const auto id = instances::container_of_name(entry.path().filename().string());
       const auto me = ctx.server().acting();
-      if (!id || !me || !instances::is_own_store(data_dir, entry.path(), me->cluster)) continue;
+      if (!id || !me ||
+          (!instances::is_own_store(data_dir, entry.path(), me->cluster) &&
+           !is_former_source(entry.path(), me->cluster)))
+        continue;
       if (is_needed(ctx, *me->view, id, me->self, entry.path())) {
         const auto rows = me->view->referring<instance>(by_id(table::instance, id));
         if (is_replica_member(rows.front(), me->self))

@@ -80,6 +80,16 @@ class Volumes(DisasterTest):
     def setUp(self):
         self.server = self.start(3)[2]
 
+    def test_backup_for_an_instance_of_another_member_survives_a_rejoin(self):
+        self.launch("db", self.server, REPLICATED)
+        self.sync("db")
+        self.api.done("POST", "/1.0/instances/db/backups", {"name": "kept"})
+        before = self.api.get("/1.0/instances/db/backups/kept/export").body
+        self.server.power_off()
+        wait_for(lambda: self.asked.muster("replica", "promote", "db").returncode == 0, DEADLINE_S, 1)
+        self.rejoin(self.server)
+        wait_for(lambda: self.api.get("/1.0/instances/db/backups/kept/export").body == before, DEADLINE_S, 0.5)
+
     def test_records_of_lost_volumes_stay(self):
         self.launch("db", self.server, pool="default")
         self.create_volume("logs", self.server)

@@ -93,7 +93,8 @@ void keep_lost_volume(transaction& tx, volume v, const member& successor) {
 
 /// Keeps the records of the backups that the member stores for the instances of other members.
 void pass_backups_on(transaction& tx, member_id old, member_id successor) {
-  for (auto stored : tx.referring<backup>(by_id(table::member, old))) {
+  for (auto& stored : tx.all<backup>()) {
+    if (stored.stored_on != old) continue;
     stored.stored_on = successor;
     tx.put(stored);
   }

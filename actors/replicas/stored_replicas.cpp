@@ -28,6 +28,7 @@
 #include "storage/sizes/counted_folder.hpp"
 
 #include <algorithm>
+#include <array>
 #include <ctime>
 #include <filesystem>
 #include <sys/stat.h>
@@ -367,7 +368,10 @@ bool is_needed(const context& ctx, const state_view& s, object_id id, member_id 
 bool is_former_source(const std::string& store, const std::string& cluster) {
   const auto sent = instances::load_sync_manifest(store, instances::sent_name);
   return sent && sent->cluster == cluster &&
-         ::access((store + instances::manifest_name).c_str(), F_OK) != 0;
+         std::ranges::none_of(
+             std::array{instances::manifest_name, instances::promoting_manifest_name,
+                        instances::journal_name},
+             [&](const char* name) { return ::access((store + name).c_str(), F_OK) == 0; });
 }
 
 /// Moves the volumes of a promoted replica out of the replica's directory, before that directory is

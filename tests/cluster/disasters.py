@@ -159,18 +159,27 @@ class DisasterTest(unittest.TestCase):
 
     def copy_disks(self, server, *directories):
         """Copies directories of a running server at one moment, as a snapshot of its disks would. Returns a function that puts them back."""
-        self.wait_until_idle(server)
-        copies = {directory: f"{directory}.{secrets.token_hex(4)}" for directory in directories}
-        os.kill(server.pid, signal.SIGSTOP)
+        return self.copy_servers({server: directories})
+
+    def copy_servers(self, directories_of):
+        """Copies the directories of several servers at one moment, so that their Raft logs agree."""
+        for server in directories_of:
+            self.wait_until_idle(server)
+        copies = {directory: f"{directory}.{secrets.token_hex(4)}" for directories in directories_of.values() for directory in directories}
+        for server in directories_of:
+            os.kill(server.pid, signal.SIGSTOP)
         try:
             for directory, copy in copies.items():
                 wait_for(lambda: shutil.rmtree(copy, ignore_errors=True) or subprocess.run(["cp", "-ax", directory, copy], check=False).returncode == 0)
         finally:
-            os.kill(server.pid, signal.SIGCONT)
-        wait_for(lambda: server.unix().get("/1.0/profiles?consistency=strict").status == 200, DEADLINE_S)
+            for server in directories_of:
+                os.kill(server.pid, signal.SIGCONT)
+        for server in directories_of:
+            wait_for(lambda: server.unix().get("/1.0/profiles?consistency=strict").status == 200, DEADLINE_S)
 
         def put_back():
-            server.power_off()
+            for server in directories_of:
+                server.power_off()
             for directory, copy in copies.items():
                 run("rm", "-rf", "--one-file-system", directory)
                 os.rename(copy, directory)

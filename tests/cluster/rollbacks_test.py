@@ -266,7 +266,8 @@ class OlderServer(DisasterTest):
         self.muster("accept-files", "db")
         self.act("db", "start")
         self.sync("db")
-        self.assertEqual((self.running_texts(), self.problems(*ROLLBACK_KINDS)), ([diverged], []))
+        # If the position has advanced since the copy, the first start has rightly left the notice `rolled_back`.
+        self.assertEqual((self.running_texts(), self.problems(*ROLLBACK_KINDS - {"rolled_back"})), ([diverged], []))
 
     def test_protected_instance_continues_from_its_replica_if_the_pool_is_older_than_the_instance(self):
         put_back = self.copy_disks(self.owner, self.disk_of(self.owner))
@@ -314,7 +315,7 @@ class LostMove(DisasterTest):
         self.launch("db", servers[2], PROTECTED, volume="logs")
         self.holder, = self.sync("db")
         self.asked, = (server for server in servers[:2] if server is not self.holder)
-        put_backs = [self.copy_disks(server, server.dir) for server in servers]
+        put_back = self.copy_servers({server: [server.dir] for server in servers})
         self.holder.power_off()
         self.cluster.leader([self.asked, servers[2]])
         for target in (self.asked, servers[2], self.asked):
@@ -323,10 +324,7 @@ class LostMove(DisasterTest):
         self.newest = self.write("db"), self.write_volume("logs")
         self.wait_until_idle(self.asked)
         wait_for(lambda: not glob.glob(f"{self.disk_of(servers[2])}/containers/*/upper"), DEADLINE_S)
-        for server in servers:
-            server.power_off()
-        for put_back in put_backs:
-            put_back()
+        put_back()
 
     def test_instance_continues_on_the_member_that_it_moved_to(self):
         for server in self.cluster.members:
@@ -357,7 +355,7 @@ class LostFailover(DisasterTest):
         servers = self.start(3, {"cluster.healing_threshold": "10"})
         self.launch("db", servers[2], {**PROTECTED, "cluster.replicas": "2"})
         self.sync("db", 2)
-        put_backs = [self.copy_disks(server, server.dir) for server in servers]
+        put_back = self.copy_servers({server: [server.dir] for server in servers})
         for line in ("stop -f db", "move db --target n2", "start db"):
             self.incus(*line.split())
         between = self.write("db")
@@ -370,10 +368,7 @@ class LostFailover(DisasterTest):
         last, = (server for server in servers if server.name == location)
         newest = self.write("db")
         self.wait_until_idle(last)
-        for server in (servers[0], servers[2]):
-            server.power_off()
-        for put_back in put_backs:
-            put_back()
+        put_back()
         for server in servers:
             if server is not last:
                 server.start()
@@ -390,16 +385,12 @@ class LostMoveAndOlderPool(DisasterTest):
     def test_later_files_are_offered_with_their_volume_if_the_instance_runs_on_its_old_files(self):
         servers = self.start(3)
         self.launch("web", servers[2], volume="www")
-        put_backs = [self.copy_disks(server, server.dir) for server in servers[:2]]
-        put_backs.append(self.copy_disks(servers[2], servers[2].dir, self.disk_of(servers[2])))
+        put_back = self.copy_servers({**{server: [server.dir] for server in servers}, servers[2]: [servers[2].dir, self.disk_of(servers[2])]})
         for line in ("stop -f web", "move web --target n1", "start web"):
             self.incus(*line.split())
         newest = self.write("web"), self.write_volume("www")
         self.wait_until_idle(servers[0])
-        for server in servers:
-            server.power_off()
-        for put_back in put_backs:
-            put_back()
+        put_back()
         for server in servers:
             server.start()
         self.asked.wait_ready()

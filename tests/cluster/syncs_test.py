@@ -110,13 +110,19 @@ class Syncs(ReplicaCluster):
     def described(self, place: str, on: str) -> dict[str, Any]:
         return self.member(on).unix().get(f"/internal/replicas/{place[1:]}").json
 
+    def wait_confirmed(self, place: str, on: str, seconds: int) -> int:
+        """Waits until the owner has confirmed one sync for this long, and returns the number of that sync."""
+        first_times: dict[int, float] = {}
+
+        def confirmed_number() -> int:
+            now = self.described(place, on)
+            as_of = time.time() - now["age_ms"] / 1000
+            return now["number"] if as_of - first_times.setdefault(now["number"], as_of) > seconds else 0
+        return wait_for(confirmed_number, 40, 0.2)
+
     def wait_idle(self, name: str, on: str) -> int:
-        """Waits until the owner has confirmed a sync for two seconds, and returns the number of that sync."""
-        def idle_number() -> int:
-            now = self.described(self.place(name), on)
-            return now["number"] if now["number"] + 2000 < time.time() * 1000 - now["age_ms"] else 0
         self.next_sync(name)
-        return wait_for(idle_number, 40, 0.2)
+        return self.wait_confirmed(self.place(name), on, 2)
 
     def test_an_idle_instance_stays_current_without_snapshots_or_writes(self) -> None:
         self.begin("quiet", EVERY_SECOND)
@@ -214,7 +220,7 @@ class Syncs(ReplicaCluster):
         self.configure("idle", {"cluster.replicas": "2"})
         wait_for(lambda: self.replica_on("idle", "n3")["age_ms"] is not None, 40, 0.1)
         place = self.place("idle", "n2")
-        wait_for(lambda: (now := self.described(place, "n3"))["number"] + 4000 < time.time() * 1000 - now["age_ms"], 40, 0.2)
+        self.wait_confirmed(place, "n3", 4)
         self.cluster[1].kill()
         self.addCleanup(wait_for, lambda: all(one["reachable"] for m in self.cluster.members for one in m.status()["members"]))
         self.addCleanup(self.cluster.restart, self.cluster[1])

@@ -129,7 +129,7 @@ constexpr declared_reference reference_rows[] = {
      is_member_among<file_position, &file_position::newer_replicas>,
      drop_member_among<file_position, &file_position::newer_replicas>},
     {"backup.stored_on", table::backup, table::member,
-     by_id_only, reaction::refuse, reaction::erase, is_member_in<backup, &backup::stored_on>, nullptr},
+     by_id_only, reaction::refuse, reaction::follow, is_member_in<backup, &backup::stored_on>, nullptr},
     {"image.locations", table::image, table::member,
      by_id_only, reaction::clear, reaction::clear, is_member_among<image, &image::locations>,
      drop_member_among<image, &image::locations>},

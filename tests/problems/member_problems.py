@@ -270,8 +270,10 @@ class Replication(MemberProblemTest):
     @covers("member_disagrees")
     def test_state_that_no_majority_can_judge(self):
         wrong, absent = self.start_three()
-        self.falsify(wrong, "x")
         absent.kill()
+        self.configure({"user.unseen": "yes"})  # otherwise the absent member's last digest could complete a majority
+        wait_for(lambda: "user.unseen" in wrong.unix().get("/1.0?consistency=strict").metadata["config"])
+        self.falsify(wrong, "x")
         self.cluster.restart(wrong)
         wrong.wait_for_quorum()
         self.member = self.cluster.leader()

@@ -128,7 +128,7 @@ file_comparison compare_files(const state_view& s, const object& row, const std:
   const auto* i = std::get_if<instance>(&row);
   const auto who = load_container_identity(directory);
   if (!who && who.error().code != errc::not_found) return {fault_of(s, row)};
-  // Without a position in this lineage, the files may be on their way.
+  // Without a position in this lineage, a transfer of the files may be in progress.
   if (!who || (i && !who->instance.empty() && who->instance != i->uuid))
     return recorded ? missing(directory) : file_comparison{};
   if (i && who->generation < i->generation && !recorded) return {};

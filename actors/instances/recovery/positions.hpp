@@ -23,7 +23,7 @@ enum class position_step : std::uint8_t {
 /// Compares the files of an instance or volume with its record, and records the result. For an
 /// instance, the caller must be an operation in the instance's queue.
 status update_position(const position_access& with, const row_key& of, position_step step);
-/// The same for an instance and its volumes, which advance whenever the instance does.
+/// Runs `update_position` for an instance and its volumes. The volumes advance with the instance.
 status update_positions(const position_access& with, const row_key& of, position_step step);
 /// Advances the position of an idle instance whose records have changed. Returns false if the files
 /// seem to disagree with what is recorded, which an operation in the queue has to verify.

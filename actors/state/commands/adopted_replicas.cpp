@@ -73,7 +73,7 @@ status adopt_instance(transaction& tx, const requestor& who, instance found,
     MUSTER_TRY(v);
     if (has_files || !has_lost_files(tx, *v)) continue;
     forget_file_fault(tx, *v);
-    v->owner = stored ? stored->owner : b.on;  // it goes on together with the instance
+    v->owner = stored ? stored->owner : b.on;  // the volume is promoted with the instance
     tx.put(*v);
     restore_snapshot_records(tx, *v, b.kept);
   }

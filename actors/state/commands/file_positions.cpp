@@ -80,8 +80,8 @@ instance with_accepted_files(const instance& old, const instance& found) {
   return next;
 }
 
-/// The devices of instances keep their names for the volume: after a later rename, the instance's
-/// own files have the later devices.
+/// Returns the record of the volume with the files and the name of `found`. Disk devices are not
+/// renamed, because an instance gets its later devices from the record beside its own files.
 volume with_accepted_files(const volume& old, volume found) {
   found.head = old.head;
   found.depends_on = old.depends_on;

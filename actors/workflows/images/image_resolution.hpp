@@ -15,9 +15,10 @@ result<image> resolve_remote_image(const context& ctx, const caller& by, const s
 result<image> pull_first_available(const context& ctx, const caller& by, image_query query,
                                    const std::vector<std::string>& architectures, project_id where,
                                    node::operations::handle& h);
-/// Bounds the shared images that a restricted client has had downloaded for launches in a project,
-/// and that no instance uses: beyond the project's `limits.disk`, the oldest are deleted. Call it
-/// after each such download. @errors errc::bad_request: the new image alone exceeds the limit
+/// Limits the unused shared images that this member has downloaded for a restricted client's
+/// launches in the project `in`. Deletes the oldest images that exceed the project's `limits.disk`.
+/// Must be called after each such download.
+/// @errors errc::bad_request: the new image alone exceeds the limit
 status bound_shared_downloads(const context& ctx, const caller& by, project_id in,
                               const std::string& fingerprint);
 

@@ -18,7 +18,7 @@ public:
     const auto all = ctx_.server().leader() == ctx_.server().self()
                          ? ctx_.server().local_view()->all<pending_failover>()
                          : std::vector<pending_failover>{};
-    // Only this process's own clock proves that a lease is over, so each leader counts anew.
+    // Only this process's own clock proves that a lease is over, so a new leader restarts the wait.
     std::map<std::pair<object_id, log_index>, clock::time_point> seen;
     for (const auto& one : all) {
       const std::pair key(one.head.id, one.head.created);

@@ -19,7 +19,8 @@ status accept_own_files(const context& ctx, const caller& by, const row_key& of,
 /// Returns the held record that the files belong to, if there is one.
 std::optional<object> held_record_for(const state_view& s, member_id self,
                                       const instances::lost_one& found);
-/// Makes `found`, which may lie in another pool or have another uuid, the files of `held`.
+/// Changes the record `held` to refer to the files `found`, which may be stored in another pool or
+/// have another uuid.
 status accept_found_files(const context& ctx, const caller& by, const object& held,
                           const instances::lost_one& found, replica_rank replicas);
 

@@ -5,7 +5,7 @@
 /// caller holds the lock of `begin_recovery`.
 namespace muster::workflows {
 
-/// Recovers those of the volumes whose files lie on this member without a record.
+/// Recovers each volume of the instance whose files are stored on this member without a record.
 /// Returns the last failure.
 status recover_volumes_named_by(const context& ctx, const caller& by, const instance& i);
 /// Creates a record without files for each volume that this member does not have. The instance can

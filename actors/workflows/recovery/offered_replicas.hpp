@@ -9,7 +9,7 @@ namespace muster::workflows {
 /// an offline member. `records` is an error if a replica cannot be adopted.
 std::vector<instances::stored_replica> find_offered_replicas(const state_view& s, member_id self,
                                                              const std::string& data_dir);
-/// Makes the cluster know the replica, which `muster replica promote` can then use. Blocks.
+/// Records the replica in the cluster state, so that `muster replica promote` can use it. Blocks.
 status adopt_offered_replica(const context& ctx, const caller& by,
                              const instances::stored_replica& replica);
 

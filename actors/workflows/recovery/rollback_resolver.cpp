@@ -86,7 +86,7 @@ bool may_have_moved(const context& ctx, const state_view& s, const instance& i,
                              [&](const auto& one) { return one && one->generation > generation; });
 }
 
-/// Takes over an instance that its recorded owner holds, if it has moved to this member since.
+/// Takes over a held instance that had moved to this member before the records were set back.
 status continue_after_lost_move(const context& ctx, const instance& held) {
   const auto find = [&](const instance& i) {
     return instances::find_files_after_lost_move(i, ctx.server().self(), ctx.server().data_dir());
@@ -110,7 +110,8 @@ status continue_after_lost_move(const context& ctx, const instance& held) {
   return ok();
 }
 
-/// Does nothing while the newest copy is unknown, or if an operator has to choose.
+/// Lets a held instance continue from its newest copy. Does nothing while that copy is unknown, or
+/// if an operator has to choose.
 status resolve_rollback(const context& ctx, const instance& held) {
   if (held.owner != ctx.server().self()) return continue_after_lost_move(ctx, held);
   const auto before = ctx.server().local_view();
@@ -159,7 +160,8 @@ std::vector<instance> protected_and_held(const state_view& s) {
   return all;
 }
 
-/// Leaves out the directories that a cleanup or a move in progress will take care of.
+/// Returns the titles of the files that `incus admin recover` would offer, except the directories
+/// that a cleanup or a move in progress will handle.
 std::vector<std::string> unlisted_files(const acting_member& me, const std::string& data_dir) {
   std::vector<std::string> all;
   for (const auto& one : instances::find_lost(*me.view, data_dir)) {
@@ -178,8 +180,8 @@ std::vector<std::string> unlisted_files(const acting_member& me, const std::stri
   return all;
 }
 
-/// Sets aside the branches that were found in the pass before, too: the owner needs a moment after
-/// its start to notice a rollback. Returns the directories that are left for the next pass.
+/// Sets aside each abandoned directory that two consecutive passes have found. The delay lets an
+/// owner that has just started notice the rollback. Returns the directories for the next pass.
 std::set<std::string> set_branches_aside(const context& ctx, const std::set<std::string>& before) {
   const auto& data_dir = ctx.server().data_dir();
   const auto me =

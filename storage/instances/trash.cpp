@@ -169,10 +169,12 @@ std::vector<std::string> mounts_below(const std::string& folder) {
   return all;
 }
 
-status unmount_below(const std::string& folder) {
+status unmount_below(const std::string& folder,
+                     const std::function<bool(const std::string&)>& stays) {
   auto points = storage::mount_points_below(folder);
   std::error_code failed;
   std::erase(points, fs::canonical(folder, failed).string());
+  if (stays) std::erase_if(points, stays);
   std::reverse(points.begin(), points.end());
   for (const auto& point : points)
     if (::umount2(point.c_str(), UMOUNT_NOFOLLOW) != 0)

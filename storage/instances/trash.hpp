@@ -2,6 +2,8 @@
 #include "schemas/basic/result.hpp"
 #include "schemas/box/container.hpp"
 
+#include <functional>
+
 /// Files that nobody wants any more: they are moved away, and go for good an hour
 /// later. That hour is one of the machine: no clock that is set makes it shorter or longer.
 namespace muster::instances {
@@ -9,8 +11,10 @@ namespace muster::instances {
 /// Everything mounted at or below a folder, in the order in which it was mounted, except the
 /// volumes of a volume driver.
 std::vector<std::string> mounts_below(const std::string& folder);
-/// What is mounted below it, the last first. @errors errc::refused with what is busy
-status unmount_below(const std::string& folder);
+/// Unmounts everything below a folder, the last mount first, except the mount points for which
+/// `stays` holds. @errors errc::refused with what is busy
+status unmount_below(const std::string& folder,
+                     const std::function<bool(const std::string&)>& stays = {});
 
 /// Moves a container's files, and what was logged of it, into the trash of the file system they
 /// lie on. Nothing of it may run. @errors errc::refused: something is mounted there, or its pool

@@ -1,6 +1,7 @@
 """Tests servers that get an older copy of their data directory, of a pool, or of both."""
 import glob
 import os
+import pathlib
 import shutil
 import signal
 import time
@@ -185,6 +186,7 @@ class OlderServer(DisasterTest):
         """Leaves the owner off, with its older disks. Returns the older text, the newer text and the server with the replica."""
         older = self.launch("db", self.owner, config, self.pool)
         self.sync("db")
+        wait_for(lambda: os.path.islink(next(glob.iglob(f"{self.owner.dir}/containers/*/position"), "")), DEADLINE_S)
         put_back = self.copy_disks(self.owner, self.owner.dir, self.disk_of(self.owner))
         newer = self.write("db")
         holder, = self.sync("db")
@@ -266,8 +268,7 @@ class OlderServer(DisasterTest):
         self.muster("accept-files", "db")
         self.act("db", "start")
         self.sync("db")
-        # If the position has advanced since the copy, the first start has rightly left the notice `rolled_back`.
-        self.assertEqual((self.running_texts(), self.problems(*ROLLBACK_KINDS - {"rolled_back"})), ([diverged], []))
+        self.assertEqual((self.running_texts(), self.problems(*ROLLBACK_KINDS)), ([diverged], []))
 
     def test_protected_instance_continues_from_its_replica_if_the_pool_is_older_than_the_instance(self):
         put_back = self.copy_disks(self.owner, self.disk_of(self.owner))
@@ -332,6 +333,15 @@ class LostMove(DisasterTest):
         self.asked.wait_ready()
         self.assertIn("before the instance moved", self.wait_problem("rolled_back")["cause"])
         self.assertEqual((self.wait_running("db"), self.text_of("db"), self.text_of(("data", "logs"))), (self.asked.name, *self.newest))
+
+    def test_slow_member_with_the_later_files_is_waited_for(self):
+        for server in self.cluster.members:
+            server.start(env={"MUSTER_TEST_STOP": "rollback.before_lost_move"} if server is self.asked else None)
+        wait_for(lambda: self.asked.is_running() and pathlib.Path(f"/proc/{self.asked.pid}/stat").read_text().rpartition(") ")[2][0] == "T", DEADLINE_S)
+        time.sleep(6)  # longer than a query waits, and shorter than the offline threshold
+        os.kill(self.asked.pid, signal.SIGCONT)
+        self.assertIn("before the instance moved", self.wait_problem("rolled_back")["cause"])
+        self.assertEqual((self.wait_running("db"), self.text_of("db")), (self.asked.name, self.newest[0]))
 
     def test_files_on_a_member_that_returns_after_the_promotion_are_offered(self):
         later, self.asked = self.asked, self.holder
@@ -429,6 +439,16 @@ class OlderBtrfsPool(DisasterTest):
         self.launch("db", server, pool="fast")
         self.reset(server)
         self.assertEqual(server.run("ls", f"{server.dir}/disks").split(), ["fast.img"])
+
+    def test_reset_keeps_the_disk_that_an_operator_has_mounted_on_the_directory_of_a_pool(self):
+        server, = self.start(1)
+        disk = server.add_disk(f"{server.dir}/storage-pools/large", "ext4", "256M")
+        self.addCleanup(run, "umount", "--lazy", disk)
+        os.rmdir(f"{disk}/lost+found")
+        self.api.done("POST", "/1.0/storage-pools", {"name": "large", "driver": "dir"})
+        self.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs", "config": {"size": "512MiB"}})
+        self.reset(server)
+        self.assertEqual([line.split()[1] for line in server.run("cat", "/proc/self/mounts").splitlines() if f" {server.dir}/" in line], [disk])
 
     def test_reset_names_a_pool_that_it_cannot_list(self):
         server, = self.start(1)

@@ -5,17 +5,15 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/driver_pools/volume_pools.hpp"
 #include "storage/driver_volumes/mount_points.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/provenance.hpp"
 
 #include <algorithm>
-#include <cerrno>
 #include <cstring>
 #include <filesystem>
-#include <ranges>
-#include <sys/mount.h>
 #include <vector>
 
 namespace muster::node {
@@ -86,6 +84,15 @@ status keep(const std::string& data_dir) {
   return storage::sync_directory(data_dir);
 }
 
+/// Returns whether an operator has mounted a disk on a directory that outlasts a reset. On a pool's
+/// directory, muster itself mounts only btrfs, tmpfs and the volumes of a volume driver.
+bool is_operators_disk(const fs::path& data_dir, const fs::path& point) {
+  if (point.parent_path() == data_dir) return !goes(point.filename(), aside::everything);
+  const auto type = storage::block_file_system_of(point);
+  return point.parent_path() == data_dir / "storage-pools" && !type.empty() && type != "btrfs" &&
+         !storage::volume_pool_at(point);
+}
+
 /// Nothing is moved away below a container, nor together with a mount.
 status let_go(const std::string& data_dir, aside what) {
   if (const auto running = instances::running_in(data_dir); !running.empty())
@@ -99,14 +106,8 @@ status let_go(const std::string& data_dir, aside what) {
   if (what != aside::everything) return instances::unmount_below(at(data_dir, "containers"));
   std::error_code none;
   const auto top = fs::canonical(data_dir, none);
-  for (const fs::path point : storage::mount_points_below(data_dir) | std::views::reverse) {
-    // An operator may have mounted a disk on a directory that stays, such as that of the loop
-    // files.
-    if (point == top || (point.parent_path() == top && !goes(point.filename(), what))) continue;
-    if (::umount2(point.c_str(), UMOUNT_NOFOLLOW) != 0)
-      return fail(errc::refused, "cannot unmount " + point.string() + ": " + std::strerror(errno));
-  }
-  return ok();
+  return instances::unmount_below(
+      data_dir, [&](const fs::path& point) { return is_operators_disk(top, point); });
 }
 
 }  // namespace

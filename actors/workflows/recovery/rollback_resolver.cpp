@@ -12,6 +12,8 @@
 #include "actors/workflows/recovery/offered_replicas.hpp"
 #include "actors/workflows/recovery/recover_files.hpp"
 #include "schemas/attached_volumes.hpp"
+#include "schemas/basic/fault_point.hpp"
+#include "schemas/basic/quotes.hpp"
 #include "schemas/features.hpp"
 #include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
@@ -23,6 +25,7 @@
 #include "storage/owners/provenance.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 namespace muster::workflows {
@@ -69,8 +72,9 @@ bool is_recorded_as_down(const state_view& s, member_id id) {
 /// Returns whether another member may have files that are later than `generation`, from a move in
 /// the lost part of the records. That member then continues. A member that is starting is waited
 /// for.
-bool may_have_moved(const context& ctx, const state_view& s, const instance& i,
-                    std::uint64_t generation) {
+/// @errors errc::unavailable: an online member has not said which files it has
+result<bool> may_have_moved(const context& ctx, const state_view& s, const instance& i,
+                            std::uint64_t generation) {
   std::vector<member> asked;
   for (auto& m : s.all<member>()) {
     if (m.id() == ctx.server().self() || m.is_witness || is_lost(m)) continue;
@@ -82,8 +86,15 @@ bool may_have_moved(const context& ctx, const state_view& s, const instance& i,
   const auto said = ctx.peers().query_each(
       asked, [&](const member&) { return replicas::calls::find_later_files{rpc::ref_of(i)}; },
       std::chrono::seconds(2));
-  return std::ranges::any_of(said,
-                             [&](const auto& one) { return one && one->generation > generation; });
+  if (std::ranges::any_of(said,
+                          [&](const auto& one) { return one && one->generation > generation; }))
+    return true;
+  for (const auto& [m, reply] : std::views::zip(asked, said))
+    if (!reply)
+      return fail(errc::unavailable,
+                  "member " + in_quotes(m.name) +
+                      " may have later files, and has not answered: " + reply.error().detail);
+  return false;
 }
 
 /// Takes over a held instance that had moved to this member before the records were set back.
@@ -92,13 +103,17 @@ status continue_after_lost_move(const context& ctx, const instance& held) {
     return instances::find_files_after_lost_move(i, ctx.server().self(), ctx.server().data_dir());
   };
   if (!find(held)) return ok();
+  fault_point("rollback.before_lost_move");
   const auto alone = begin_recovery();
   MUSTER_TRY(alone);
   const auto read = ctx.server().read(node::freshness::strict);
   MUSTER_TRY(read);
   const auto i = read->state->row<instance>(held.head.project, held.head.id);
   const auto found = i && state::may_yield_to_replica(*read->state, *i) ? find(*i) : std::nullopt;
-  if (!found || may_have_moved(ctx, *read->state, *i, found->who.generation)) return ok();
+  if (!found) return ok();
+  const auto has_moved_on = may_have_moved(ctx, *read->state, *i, found->who.generation);
+  MUSTER_TRY(has_moved_on);
+  if (*has_moved_on) return ok();
   const auto by = internal_caller("rollback");
   MUSTER_TRY(accept_found_files(ctx, by, *i, *found, replica_rank::kept));
   MUSTER_TRY(ctx.submit(
@@ -126,7 +141,9 @@ status resolve_rollback(const context& ctx, const instance& held) {
   if (!i || i->generation != held.generation || check_nothing_held(s, *i)) return ok();
   const auto recorded = position_of(s, *i).value_or(file_position{});
   const bool is_ahead = has_file_fault(s, *i, file_fault::newer);
-  if (!is_ahead && may_have_moved(ctx, s, *i, i->generation)) return ok();
+  const auto has_moved = is_ahead ? result<bool>(false) : may_have_moved(ctx, s, *i, i->generation);
+  MUSTER_TRY(has_moved);
+  if (*has_moved) return ok();
   if (!recorded.newer_replicas.empty())
     return recorded.has_diverged || is_ahead
                ? ok()

@@ -74,17 +74,21 @@ status bound_shared_downloads(const context& ctx, const caller& by, project_id i
     known.insert(known.begin(), fingerprint);
     return known;
   });
+  const auto is_unused_download = [&](const state_view& view, const image& i) {
+    return state::counts_towards_limit(view, *p, i) &&
+           view.referrers({table::image, i.fingerprint}, table::instance, std::nullopt, 1)
+               .empty() &&
+           !std::ranges::contains(view.all<image_alias>(home), i.head.id, &image_alias::target);
+  };
   std::uint64_t unused_bytes = 0;
   for (const auto& name : all) {
     const auto i = find_counted(name);
-    if (!i || !s->referrers({table::image, name}, table::instance, std::nullopt, 1).empty() ||
-        std::ranges::contains(s->all<image_alias>(home), i->head.id, &image_alias::target))
-      continue;
+    if (!i || !is_unused_download(*s, *i)) continue;
     if (unused_bytes + i->size_bytes <= *limit) {
       unused_bytes += i->size_bytes;
       continue;
     }
-    warn_on_error(ctx.submit(internal_caller("images"), erase_object{key_of(*i), {}}),
+    warn_on_error(delete_image_if(ctx, internal_caller("images"), *i, is_unused_download),
                   "Failed to delete the unused image " + name.substr(0, 12));
     if (name == fingerprint)
       return fail(errc::bad_request, "The image would take " + std::to_string(i->size_bytes >> 10) +

@@ -43,11 +43,12 @@ status move_aliases(const context& ctx, const caller& by, const image& from,
   return ok();
 }
 
+constexpr int image_change_attempts_max = 10;
+
 /// Applies `change` to the image's current record, unless the image was deleted. Members change the
 /// record too when they get their copies, so a conflict is retried.
 status change_image(const context& ctx, const caller& by, const image& of,
                     const std::function<void(image&)>& change) {
-  constexpr int attempts_max = 10;
   for (int attempt = 1;; ++attempt) {
     const auto before = ctx.server().local_view()->row<image>(of.head.project, of.head.id);
     if (!before) return ok();
@@ -56,7 +57,8 @@ status change_image(const context& ctx, const caller& by, const image& of,
     if (next == *before) return ok();
     const auto done = ctx.submit(by, replace_object{std::move(next), before->head.modified});
     if (done) return ok();
-    if (done.error().code != errc::changed || attempt == attempts_max) return done.error();
+    if (done.error().code != errc::changed || attempt == image_change_attempts_max)
+      return done.error();
   }
 }
 
@@ -208,15 +210,31 @@ struct image_refresh {
 
 }  // namespace
 
+result<bool> delete_image_if(
+    const context& ctx, const caller& by, const image& of,
+    const std::function<bool(const state_view&, const image&)>& is_unwanted) {
+  for (int attempt = 1;; ++attempt) {
+    const auto s = ctx.server().local_view();
+    const auto now = s->row<image>(of.head.project, of.head.id);
+    if (!now) return true;
+    if (!is_unwanted(*s, *now)) return false;
+    const auto done = ctx.submit(by, erase_object{key_of(*now), now->head.modified});
+    if (done || done.error().code == errc::not_found) return true;
+    if (done.error().code != errc::changed || attempt == image_change_attempts_max)
+      return done.error();
+  }
+}
+
 status replace_image(const context& ctx, const caller& by, const image& old, const image& next) {
   const auto s = ctx.server().local_view();
   const auto now = s->row<image>(old.head.project, old.head.id);
   if (!now) return ok();
   MUSTER_TRY(pass_on_aliases(ctx, by, *now, own_settings_of(*s, *now).aliases, next));
-  if (now->followers.empty() && !state::is_image_needed(*ctx.server().local_view(), *now)) {
-    const auto done = ctx.submit(by, erase_object{key_of(old), {}});
-    return done || done.error().code == errc::not_found ? ok() : status(done.error());
-  }
+  const auto is_gone = delete_image_if(ctx, by, old, [](const state_view& view, const image& i) {
+    return i.followers.empty() && !state::is_image_needed(view, i);
+  });
+  MUSTER_TRY(is_gone);
+  if (*is_gone) return ok();
   return change_image(ctx, by, old, [](image& i) {
     if (i.followers.empty()) {
       i.cached = true;

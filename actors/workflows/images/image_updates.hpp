@@ -2,6 +2,8 @@
 #include "actors/workflows/context.hpp"
 #include "actors/workflows/images/remote/web_proxy.hpp"
 
+#include <functional>
+
 /// Image updates and their configuration.
 namespace muster::workflows {
 
@@ -25,6 +27,11 @@ bool is_unused(const state_view& s, const image& i, std::uint64_t now_ms);
 /// @errors errc::not_found if the source is unknown; errc::unavailable
 result<bool> refresh_image(const context& ctx, const caller& by, const image& old,
                            node::operations::handle& h, bool is_automatic = false);
+/// Deletes the image if `is_unwanted` holds for its record, and checks again if the record changes
+/// meanwhile. Returns whether the image is gone.
+result<bool> delete_image_if(
+    const context& ctx, const caller& by, const image& of,
+    const std::function<bool(const state_view&, const image&)>& is_unwanted);
 /// Moves the settings and the own aliases of `old` to `next`, and deletes `old`. An image with
 /// followers stays for those. An image that an application or a failover needs stays as a cached
 /// image without updates, and expires when it is no longer needed.

@@ -12,6 +12,7 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/replica_policy.hpp"
 #include "storage/data_layout.hpp"
@@ -364,10 +365,15 @@ bool is_needed(const context& ctx, const state_view& s, object_id id, member_id 
 }
 
 /// Returns whether the directory only has what this server has sent as an owner, and no replica.
-/// Such a directory is nobody's last copy, so it need not outlast a reset or a recovery.
-bool is_former_source(const std::string& store, const std::string& cluster) {
+/// Such a directory need not outlast a reset or a recovery, unless the instance has no other files.
+bool is_former_source(const acting_member& me, object_id id, const std::string& store) {
   const auto sent = instances::load_sync_manifest(store, instances::sent_name);
-  return sent && sent->cluster == cluster &&
+  const auto is_without_files = [&](const instance& i) {
+    return i.status == instance_status::error || has_lost_files(*me.view, i);
+  };
+  return sent && sent->cluster == me.cluster &&
+         std::ranges::none_of(me.view->referring<instance>(by_id(table::instance, id)),
+                              is_without_files) &&
          std::ranges::none_of(
              std::array{instances::manifest_name, instances::promoting_manifest_name,
                         instances::journal_name},
@@ -415,7 +421,7 @@ void maintain_replicas(const context& ctx) {
       const auto me = ctx.server().acting();
       if (!id || !me ||
           (!instances::is_own_store(data_dir, entry.path(), me->cluster) &&
-           !is_former_source(entry.path(), me->cluster)))
+           !is_former_source(*me, id, entry.path())))
         continue;
       if (is_needed(ctx, *me->view, id, me->self, entry.path())) {
         const auto rows = me->view->referring<instance>(by_id(table::instance, id));

@@ -1,4 +1,5 @@
 """Tests what a server brings along when it joins again, and what remains of a server that does not."""
+import glob
 import json
 import os
 import shutil
@@ -10,6 +11,7 @@ from disasters import DEADLINE_S, REPLICATED, ROLLBACK_KINDS, DisasterTest
 from loopback import wait_for
 
 VOLUMES = "/1.0/storage-pools/data/volumes/custom"
+MAINTENANCE_S = 25  # the replicas are maintained every 20 s
 
 
 class Replicas(DisasterTest):
@@ -74,6 +76,17 @@ class Replicas(DisasterTest):
         self.wait_problem("replica_is_newer")
         self.assertIn("older than its replica", self.error_of("PUT", "/1.0/instances/db/state", {"action": "start"}))
         self.assert_promotion_restores_everything()
+
+    def test_sent_syncs_outlast_a_rejoin_only_while_the_instance_has_no_files(self):
+        owner, _ = self.replicate()
+        sent, = glob.glob(f"{self.disk_of(owner)}/replicas/*")
+        self.rejoin(owner)
+        os.utime(sent, (0, 0))  # a directory that has just changed is kept in any case
+        time.sleep(MAINTENANCE_S)
+        self.assertEqual((self.shown("db")["status"], os.path.exists(sent)), ("Error", True))
+        self.recover_files(owner)
+        self.incus("delete", "--force", "db")
+        wait_for(lambda: not os.path.exists(sent), DEADLINE_S, 0.5)
 
 
 class Volumes(DisasterTest):

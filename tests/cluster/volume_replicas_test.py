@@ -235,6 +235,15 @@ class Rules(WithVolumes):
         wait_for(lambda: not self.verdict("db")["replicas"], 30, 0.5)
         self.assertIn("has no replicas", self.muster("replica", "list", "p/unwanted", code=1))
 
+    def test_kept_replica_survives_a_move_of_its_volume_to_another_pool(self):
+        self.launch_with("db", "moved")
+        self.set_devices("db", {})
+        self.wait_kept("moved")
+        self.api.done("POST", self.volume("moved"), {"name": "moved", "pool": "default"})
+        self.lose_n3()
+        self.muster("replica", "promote", "default/moved")
+        self.assertEqual(self.state_of("moved"), "moved")
+
     def test_clash_of_names_at_a_forced_removal_loses_no_volume(self):
         for name in ("data", "spare"):
             self.api.done("POST", self.volume(query="?target=n3"), {"name": name})

@@ -25,6 +25,8 @@ set_tests_properties(vm_devices_test live_moves_test vm_devices_test_all live_mo
   PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest" TIMEOUT 1800)
 set_tests_properties(vms_test adopt_inputs_test adopt_test adopt_test_rest moves_test PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest" COST 100)
 
+muster_server_test(vm_recovery_test vm_recovery_test TIER extended PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest")
+
 muster_server_test(vm_features_test vm_features_test TIER extended PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest")
 
 muster_server_test(vm_extensions_test vm_extensions_test TIER extended PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest")

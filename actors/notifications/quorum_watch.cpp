@@ -68,9 +68,11 @@ void quorum_watch::write_history() {
 }
 
 std::optional<notification> quorum_watch::on_quorum() {
-  write_history();
   has_had_quorum_ = true;
   last_quorum_at_ = clock::now();
+  // A server that was reset resolves its alert once it has joined again, and has the targets.
+  if (!server_.local_view()->only<cluster>().value_or(cluster{}).enabled) return std::nullopt;
+  write_history();
   if (open_id_.empty()) return std::nullopt;
   repeats_opening_ = is_stored_as_unsent_ = false;
   ::unlink((server_.data_dir() + paths::quorum_alert).c_str());

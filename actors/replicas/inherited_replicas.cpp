@@ -3,6 +3,7 @@
 #include "actors/replicas/calls.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/features.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/volume_replicas.hpp"
 #include "storage/instances/replica_records.hpp"
@@ -37,9 +38,12 @@ status offer_to_owner(const context& ctx, const state_view& s, const instance& i
 bool may_claim(const context& ctx, const acting_member& me,
                const instances::stored_replica& replica) {
   const auto i = instance_of_sync(*me.view, replica.instance_id, replica.sync);
-  if (i)
-    return std::ranges::count(i->holders, me.self) != 0 ||
-           offer_to_owner(ctx, *me.view, *i, replica.sync).ok();
+  if (i && std::ranges::count(i->holders, me.self) != 0) return true;
+  // The instance has come to this member after that sync, and its files are known to be here.
+  if (i && i->owner == me.self)
+    return replica.sync.of.generation < i->generation && i->status != instance_status::error &&
+           i->status != instance_status::creating && check_nothing_held(*me.view, *i).ok();
+  if (i) return offer_to_owner(ctx, *me.view, *i, replica.sync).ok();
   return std::ranges::any_of(replica.sync.volumes, [&](const instances::synced_volume& v) {
     return replica_on(*me.view, {v.id}, me.self).has_value();
   });

@@ -5,6 +5,7 @@
 #include "schemas/features.hpp"
 #include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/replica_policy.hpp"
 #include "storage/instances/container_files.hpp"
 #include "storage/instances/sync_history_files.hpp"
 #include "storage/threads/shared_map.hpp"
@@ -54,6 +55,33 @@ std::vector<member> members_to_ask(const context& ctx, const state_view& s, cons
       all.push_back(*std::move(m));
   }
   return all;
+}
+
+/// Holds a protected instance if a replica member has taken the instance over in a part of the
+/// history that the records lack. That member then continues. Returns whether the instance is held
+/// for that member.
+result<bool> note_later_files(const context& ctx, const instance& i, const member& on) {
+  const auto s = ctx.server().local_view();
+  if (replica_policy_of(*s, i).healing.empty()) return false;
+  const auto later =
+      ctx.peers()
+          .query_each(
+              {on}, [&](const member&) { return calls::find_later_files{rpc::ref_of(i)}; },
+              replica_check_timeout)
+          .front();
+  MUSTER_TRY(later);
+  const auto directory = instances::container_directory(ctx.server().data_dir(), i.head.id);
+  if (later->generation <= std::max(i.generation, generation_on_disk(directory, i).value_or(0)))
+    return false;
+  if (std::ranges::contains(position_of(*s, i).value_or(file_position{}).newer_replicas, on.id()))
+    return true;
+  MUSTER_TRY(ctx.submit(
+      internal_caller("replica"),
+      note_newer_replica{
+          key_of(i), lineage_of(i), on.id(), false,
+          "The cluster's records were set back to a time before the instance continued on " +
+              on.name + ", which has later files"}));
+  return true;
 }
 
 }  // namespace
@@ -109,7 +137,12 @@ result<std::vector<member_id>> compare_reachable_replicas(const context& ctx, co
       if (!ctx.online().contains(on)) silent_replica_members().put(on, true);
       continue;
     }
-    const auto compared = compare_replica(ctx, i, on, read_description(*said[n], on).whole);
+    // A failover or a move uses up the replica.
+    const auto has_later_files =
+        said[n]->is_complete ? result<bool>(false) : note_later_files(ctx, i, asked[n]);
+    if (!has_later_files) continue;
+    const auto compared =
+        *has_later_files ? ok() : compare_replica(ctx, i, on, read_description(*said[n], on).whole);
     if (!compared && compared.error().code != errc::refused) return compared.error();
     std::erase(left, on);
   }

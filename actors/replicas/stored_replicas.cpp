@@ -1,6 +1,7 @@
 #include "actors/replicas/stored_replicas.hpp"
 
 #include "actors/host/process/box_client.hpp"
+#include "actors/instances/recovery/file_comparison.hpp"
 #include "actors/instances/recovery/recovery_lock.hpp"
 #include "actors/pools/volumes/volume_files.hpp"
 #include "actors/replicas/base_images.hpp"
@@ -29,7 +30,6 @@
 #include "storage/sizes/counted_folder.hpp"
 
 #include <algorithm>
-#include <array>
 #include <ctime>
 #include <filesystem>
 #include <sys/stat.h>
@@ -309,6 +309,7 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t sync) {
   auto box = instances::container_of(*ctx.server().local_view(), next, data_dir);
   box.pool = store->pool;
   const auto directory = instances::container_directory(data_dir, i.head.id);
+  MUSTER_TRY(instances::set_lost_move_aside(i, ctx.server().self(), data_dir));
   // `layout_for` creates the link to the instance's directory in the pool. That directory may still
   // hold files from before this server was reset, so check whose files they are.
   MUSTER_TRY(ctx.drivers().store->layout_for(box));
@@ -364,20 +365,15 @@ bool is_needed(const context& ctx, const state_view& s, object_id id, member_id 
   return !instances::may_drop_replica(here);
 }
 
-/// Returns whether the directory only has what this server has sent as an owner, and no replica.
-/// Such a directory need not outlast a reset or a recovery, unless the instance has no other files.
-bool is_former_source(const acting_member& me, object_id id, const std::string& store) {
-  const auto sent = instances::load_sync_manifest(store, instances::sent_name);
+/// Returns whether a directory need not outlast a reset or a recovery, because it has no replica.
+/// Sent snapshots stay while the instance has no other files.
+bool is_leftover(const acting_member& me, object_id id, const std::string& store) {
   const auto is_without_files = [&](const instance& i) {
     return i.status == instance_status::error || has_lost_files(*me.view, i);
   };
-  return sent && sent->cluster == me.cluster &&
+  return instances::is_store_without_replica(store, me.cluster) &&
          std::ranges::none_of(me.view->referring<instance>(by_id(table::instance, id)),
-                              is_without_files) &&
-         std::ranges::none_of(
-             std::array{instances::manifest_name, instances::promoting_manifest_name,
-                        instances::journal_name},
-             [&](const char* name) { return ::access((store + name).c_str(), F_OK) == 0; });
+                              is_without_files);
 }
 
 /// Moves the volumes of a promoted replica out of the replica's directory, before that directory is
@@ -421,7 +417,7 @@ void maintain_replicas(const context& ctx) {
       const auto me = ctx.server().acting();
       if (!id || !me ||
           (!instances::is_own_store(data_dir, entry.path(), me->cluster) &&
-           !is_former_source(*me, id, entry.path())))
+           !is_leftover(*me, id, entry.path())))
         continue;
       if (is_needed(ctx, *me->view, id, me->self, entry.path())) {
         const auto rows = me->view->referring<instance>(by_id(table::instance, id));

@@ -11,6 +11,8 @@
 #include "storage/subvolumes/readonly_snapshot.hpp"
 
 #include <algorithm>
+#include <array>
+#include <cerrno>
 #include <filesystem>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -89,6 +91,16 @@ bool is_own_store(const std::string& data_dir, const std::string& store,
   const auto text = storage::read_file(store + ownership_file_name);
   return text && ownership_file_has(*text, "life", storage::lineage_id_of(data_dir)) &&
          (cluster.empty() || ownership_file_has(*text, "cluster", cluster));
+}
+
+bool is_store_without_replica(const std::string& store, const std::string& cluster) {
+  const auto text = storage::read_file(store + ownership_file_name);
+  const auto is_absent = [&](const char* name) {
+    return ::access((store + name).c_str(), F_OK) != 0 && errno == ENOENT;
+  };
+  return text && ownership_file_has(*text, "cluster", cluster) &&
+         std::ranges::all_of(std::array{manifest_name, promoting_manifest_name, journal_name},
+                             is_absent);
 }
 
 status disclaim_store(const std::string& store) {

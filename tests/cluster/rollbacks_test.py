@@ -390,8 +390,46 @@ class LostFailover(DisasterTest):
         self.recover_files(servers[1])
         self.assertEqual(self.text_of("db-before-failover"), between)
 
+    def test_instance_continues_on_the_member_that_took_over_although_the_former_owner_has_its_files(self):
+        servers = self.start(3, {"cluster.healing_threshold": "10"})
+        self.launch("db", servers[2], PROTECTED, volume="logs")
+        holder, = self.sync("db")
+        wait_for(lambda: "volatile.healing.guarded" in self.shown("db")["config"], DEADLINE_S, 0.3)
+        put_back = self.copy_servers({server: [server.dir] for server in servers})
+        servers[2].power_off()
+        wait_for(lambda: self.shown("db").get("location") == holder.name, DEADLINE_S, 0.3)
+        self.wait_running("db")
+        newest = self.write("db"), self.write_volume("logs")
+        self.wait_until_idle(holder)
+        put_back()
+        for server in (holder, servers[2]):  # these two have the first quorum
+            server.start()
+        self.asked = holder.wait_ready()
+        self.assertIn("before the instance moved", self.wait_problem("rolled_back")["cause"])
+        self.assertEqual((self.wait_running("db"), self.incus("exec", "db", "--", "cat", "/text", "/data/text")), (holder.name, "".join(newest)))
+        self.assertEqual(self.running_texts(), [newest[0]])
+
 
 class LostMoveAndOlderPool(DisasterTest):
+    def test_repeated_move_sets_the_later_files_aside(self):
+        servers = self.start(3)
+        older = self.launch("db", servers[1])
+        for line in ("stop -f db", "move db --target n3"):
+            self.incus(*line.split())
+        put_back = self.copy_servers({**{server: [server.dir] for server in servers}, servers[2]: [servers[2].dir, self.disk_of(servers[2])]})
+        for line in ("move db --target n1", "start db"):
+            self.incus(*line.split())
+        newest = self.write("db")
+        self.wait_until_idle(servers[0])
+        put_back()
+        for server in servers:
+            server.start()
+        wait_for(lambda: self.asked.wait_ready() and len(self.cluster.online()) == 3, DEADLINE_S, 0.3)
+        for line in ("move db --target n1", "start db"):
+            self.incus(*line.split())
+        self.recover_files(servers[0])
+        self.assertEqual((self.running_texts(), self.text_of("db-before-failover")), ([older], newest))
+
     def test_later_files_are_offered_with_their_volume_if_the_instance_runs_on_its_old_files(self):
         servers = self.start(3)
         self.launch("web", servers[2], volume="www")

@@ -77,6 +77,45 @@ class Replicas(DisasterTest):
         self.assertIn("older than its replica", self.error_of("PUT", "/1.0/instances/db/state", {"action": "start"}))
         self.assert_promotion_restores_everything()
 
+    def test_replica_from_before_a_move_to_the_server_goes_with_the_instance_after_a_rejoin(self):
+        self.launch("db", self.cluster[3], REPLICATED)
+        holder, = self.sync("db")
+        self.asked = next(server for server in self.cluster.members if server is not holder)
+        self.act("db", "stop")
+        self.api.done("POST", "/1.0/instances/db", {"migration": True, "pool": "default"})
+        self.incus("move", "db", "--target", holder.name)
+        self.sync("db")
+        replica, = glob.glob(f"{self.disk_of(holder)}/replicas/*")
+        self.rejoin(holder)
+        self.recover_files(holder)
+        time.sleep(MAINTENANCE_S)
+        self.incus("delete", "db")
+        wait_for(lambda: not os.path.exists(replica), DEADLINE_S, 0.5)
+
+    def test_directory_that_a_move_has_left_goes_with_the_instance_after_a_rejoin(self):
+        self.launch("db", self.cluster[3])
+        self.incus("move", "db", "--target", "n3")
+        left, = glob.glob(f"{self.disk_of(self.cluster[2])}/replicas/*")
+        self.rejoin(self.cluster[2])
+        self.recover_files(self.cluster[2])
+        self.incus("delete", "--force", "db")
+        wait_for(lambda: not os.path.exists(left), DEADLINE_S, 0.5)
+
+    def test_second_copy_from_before_a_promotion_gets_other_names(self):
+        self.launch("db", self.cluster[3], REPLICATED, volume="logs")
+        copies = {}
+        for suffix in ("-before-failover", "-before-failover-2"):
+            self.sync("db")
+            copies[f"db{suffix}"] = self.write("db") + self.write_volume("logs")
+            self.cluster[3].power_off()
+            self.rejoin(self.cluster[3])
+            wait_for(lambda: self.asked.muster("replica", "promote", "db").returncode == 0, DEADLINE_S, 0.5)
+            self.recover_files(self.cluster[3])
+            self.incus("move", "db", "--target", "n4")
+        for name, texts in copies.items():
+            self.incus("start", name)
+            self.assertEqual(self.incus("exec", name, "--", "cat", "/text", "/data/text"), texts)
+
     def test_sent_syncs_outlast_a_rejoin_only_while_the_instance_has_no_files(self):
         owner, _ = self.replicate()
         sent, = glob.glob(f"{self.disk_of(owner)}/replicas/*")
@@ -102,6 +141,16 @@ class Volumes(DisasterTest):
         wait_for(lambda: self.asked.muster("replica", "promote", "db").returncode == 0, DEADLINE_S, 1)
         self.rejoin(self.server)
         wait_for(lambda: self.api.get("/1.0/instances/db/backups/kept/export").body == before, DEADLINE_S, 0.5)
+
+    def test_backup_of_a_promoted_instance_survives_the_rejoin_of_its_former_owner(self):
+        self.launch("db", self.cluster[2], REPLICATED)
+        self.sync("db")
+        self.api.done("POST", "/1.0/instances/db/backups", {"name": "kept"})
+        backup = self.api.get("/1.0/instances/db/backups/kept/export").body
+        self.rejoin(self.cluster[2])
+        wait_for(lambda: self.asked.muster("replica", "promote", "db").returncode == 0, DEADLINE_S, 0.5)
+        self.recover_files(self.cluster[2])
+        self.assertEqual(self.api.get("/1.0/instances/db/backups/kept/export").body, backup)
 
     def test_records_of_lost_volumes_stay(self):
         self.launch("db", self.server, pool="default")

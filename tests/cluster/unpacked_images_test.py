@@ -103,6 +103,22 @@ class Tenants(OneServer):
                 "name": "c1", "source": {**source, "fingerprint": images[-1]}}))
         self.assertEqual(self.api.get("/1.0/images").metadata, [f"/1.0/images/{images[1]}"])
 
+    def test_refused_launch_leaves_a_shared_image_that_another_tenant_has_downloaded(self):
+        self.api.done("PATCH", "/1.0/projects/a", {"config": {"features.images": "false"}})
+        self.api.done("PATCH", "/1.0/projects/b", {"config": {"features.images": "false", "limits.disk": "100MiB"}})
+        self.api.done("POST", "/1.0/projects", {"name": "server", "config": {"features.images": "true"}})
+        pair = make_certificate(self.cluster.folder, "other")
+        trust(self.member, "other", pair, restricted=True, projects=["b"])
+        content = unified(os.urandom(31 * MIB))
+        self.api.done("POST", "/1.0/images?project=server", content, headers={**BINARY, "X-Incus-public": "true"})
+        request = {"name": "c1", "source": {
+            "type": "image", "mode": "pull", "protocol": "incus", "server": f"https://{self.member.address}", "project": "server",
+            "certificate": self.api.get("/1.0").metadata["environment"]["certificate"], "fingerprint": fingerprint_of(content)}}
+        self.member.tls(*pair, timeout=60).done("POST", "/1.0/instances?project=b", request)
+        self.api.done("DELETE", "/1.0/instances/c1?project=b")
+        self.assertIn("limits.disk", failure_of(self.tenant, "POST", "/1.0/instances?project=a", request))
+        self.assertEqual(self.api.get("/1.0/images").metadata, [f"/1.0/images/{fingerprint_of(content)}"])
+
     def test_disk_image_counts_at_its_virtual_size(self):
         qcow2_header = struct.pack(">4sIQIIQ", b"QFI\xfb", 2, 0, 0, 16, 40 * MIB).ljust(512, b"\0")
         image = archive({"metadata.yaml": METADATA, "rootfs.img": qcow2_header})

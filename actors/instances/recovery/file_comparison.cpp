@@ -10,6 +10,7 @@
 #include "schemas/shared_pools.hpp"
 #include "schemas/volume_replicas.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/driver_pools/volume_pools.hpp"
 #include "storage/instances/position_files.hpp"
 #include "storage/owners/pool_mark.hpp"
 
@@ -179,6 +180,14 @@ std::optional<lost_one> find_files_after_lost_move(const instance& i, member_id 
   // The files of an aborted move have the next generation too, but never had a record.
   if (!used || used->owner != self || used->generation <= i.generation) return std::nullopt;
   return lost_one{later->pool, later->directory, *who, *std::move(was)};
+}
+
+status set_lost_move_aside(instance arriving, member_id self, const std::string& data_dir) {
+  if (arriving.owner == self) return ok();
+  --arriving.generation;  // the records give the present generation to another member, too
+  const auto found = find_files_after_lost_move(arriving, self, data_dir);
+  if (!found || storage::shared_pool_at(found->folder)) return ok();
+  return set_branch_aside(*found, data_dir);
 }
 
 }  // namespace muster::instances

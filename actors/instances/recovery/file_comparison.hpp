@@ -36,5 +36,9 @@ std::optional<pool_directory_entry> find_later_generation(const instance& i,
 /// Returns the files that this member has used since a move or failover that the records lack.
 std::optional<lost_one> find_files_after_lost_move(const instance& i, member_id self,
                                                    const std::string& data_dir);
+/// Makes way for an instance that arrives from another member: sets aside the files that this
+/// member has used in a part of the history that the records lack. `incus admin recover` offers
+/// these files.
+status set_lost_move_aside(instance arriving, member_id self, const std::string& data_dir);
 
 }  // namespace muster::instances

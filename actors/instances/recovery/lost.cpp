@@ -3,6 +3,7 @@
 #include "actors/instances/recovery/file_comparison.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/state/volume_owners.hpp"
+#include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/expanded.hpp"
@@ -30,6 +31,7 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <ranges>
 #include <set>
 #include <sys/stat.h>
 
@@ -155,6 +157,74 @@ bool has_failed_over(const state_view& s, const lost_one& found) {
          });
 }
 
+/// Makes the disks of an instance and of its snapshots name their volumes with `suffix`.
+std::vector<volume_key> redirect_volumes(const state_view& s, last_record& of,
+                                         const std::string& suffix) {
+  const auto redirect = [&](string_map& device) -> std::optional<volume_key> {
+    const auto pool = value_in(device, "pool");
+    const auto source = value_in(device, "source");
+    if (pool.empty() || source.empty()) return std::nullopt;
+    const auto end = std::min(source.find('/'), source.size());  // a subdirectory follows
+    const auto name = name_apart(source.substr(0, end), suffix);
+    device["source"] = name + source.substr(end);
+    return volume_key{pool, name};
+  };
+  std::vector<volume_key> all;
+  auto& i = std::get<instance>(of.row);
+  auto devices = expand(s, i).devices;
+  for (auto& [name, device] : devices)
+    if (auto v = redirect(device)) {
+      all.push_back(*std::move(v));
+      i.devices[name] = device;
+    }
+  // A restored snapshot must not attach the volumes of the instance that has continued.
+  for (auto& snapshot : of.kept)
+    for (auto& [name, device] : std::get<instance_snapshot>(snapshot).was.devices) redirect(device);
+  return all;
+}
+
+/// Adds `suffix` to the names of the instances and volumes that have continued from other files.
+std::vector<lost_one> with_copies_apart(const state_view& s, std::vector<lost_one> all,
+                                        const std::string& suffix) {
+  std::vector<volume_key> of_branches;
+  for (auto& one : all) {
+    const bool is_branch = is_branch_set_aside(one);
+    if (!is_branch && !has_failed_over(s, one)) continue;
+    set_apart(std::get<instance>(one.was.row), suffix);
+    for (auto& key : redirect_volumes(s, one.was, suffix))
+      if (is_branch) of_branches.push_back(std::move(key));
+  }
+  // Under its old name, a move of the instance to this member would attach the outdated copy.
+  for (auto& one : all) {
+    auto* v = std::get_if<volume>(&one.was.row);
+    const auto names_volume = [&](const volume_key& key) {
+      return key.pool == one.pool && key.name == name_apart(v->name, suffix);
+    };
+    if (v && (has_successor(s, *v) || std::ranges::any_of(of_branches, names_volume)))
+      set_apart(*v, suffix);
+  }
+  return all;
+}
+
+/// Returns whether a copy in `renamed` has got the name of a record, or of other files in `found`.
+bool has_taken_name(const state_view& s, const std::vector<lost_one>& found,
+                    const std::vector<lost_one>& renamed) {
+  for (const auto& [before, copy] : std::views::zip(found, renamed)) {
+    const auto& row = copy.was.row;
+    const std::string name(name_of(row));
+    if (name == name_of(before.was.row)) continue;
+    const project_id in{s.find(table::project, {}, copy.was.in.name).value_or(object_id{}).value};
+    const bool is_recorded = table_of(row) == table::instance
+                                 ? s.find(table::instance, in, name).has_value()
+                                 : !state::volumes_named(s, in, copy.pool, name).empty();
+    if (is_recorded || std::ranges::any_of(found, [&](const lost_one& other) {
+          return inventory_title(other.was.in, other.was.row) == inventory_title(copy.was.in, row);
+        }))
+      return true;
+  }
+  return false;
+}
+
 std::vector<std::string> pool_names(const state_view& s) {
   std::vector<std::string> all;
   for (const auto& pool : s.all<storage_pool>()) all.push_back(pool.name);
@@ -262,27 +332,14 @@ std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir
                         storage::shared_pool_at(directory.parent_path());
     return has_record(s, container_of_name(name), who, is_own);
   };
-  auto all = find_stored_objects(data_dir, pool_names(s), is_known);
-  std::vector<volume_key> of_branches;
-  for (auto& one : all) {
-    const bool is_branch = is_branch_set_aside(one);
-    if (!is_branch && !has_failed_over(s, one)) continue;
-    deleted_one left{.what = std::move(one), .is_left_behind = true};
-    set_apart(std::get<instance>(left.what.was.row), failover_suffix);
-    for (auto& key : set_volumes_apart(s, left))
-      if (is_branch) of_branches.push_back(std::move(key));
-    one = std::move(left.what);
+  const auto found = find_stored_objects(data_dir, pool_names(s), is_known);
+  // One suffix for all copies keeps each instance together with its volumes.
+  constexpr int suffixes_max = 100;
+  for (int n = 1;; ++n) {
+    auto all =
+        with_copies_apart(s, found, failover_suffix + (n == 1 ? "" : "-" + std::to_string(n)));
+    if (n == suffixes_max || !has_taken_name(s, found, all)) return all;
   }
-  // Under its old name, a move of the instance to this member would attach the outdated copy.
-  for (auto& one : all) {
-    auto* v = std::get_if<volume>(&one.was.row);
-    const auto names_volume = [&](const volume_key& key) {
-      return key.pool == one.pool && key.name == name_apart(v->name, failover_suffix);
-    };
-    if (v && (has_successor(s, *v) || std::ranges::any_of(of_branches, names_volume)))
-      set_apart(*v, failover_suffix);
-  }
-  return all;
 }
 
 std::vector<unusable_directory> find_unusable(const state_view& s, const std::string& data_dir) {
@@ -341,27 +398,7 @@ std::vector<deleted_one> find_deleted(const std::string& data_dir) {
 }
 
 std::vector<volume_key> set_volumes_apart(const state_view& s, deleted_one& left) {
-  const auto redirect = [&](string_map& device) -> std::optional<volume_key> {
-    const auto pool = value_in(device, "pool");
-    const auto source = value_in(device, "source");
-    if (pool.empty() || source.empty()) return std::nullopt;
-    const auto end = std::min(source.find('/'), source.size());  // a subdirectory follows
-    const auto name = name_apart(source.substr(0, end), left.suffix());
-    device["source"] = name + source.substr(end);
-    return volume_key{pool, name};
-  };
-  std::vector<volume_key> all;
-  auto& i = std::get<instance>(left.what.was.row);
-  auto devices = expand(s, i).devices;
-  for (auto& [name, device] : devices)
-    if (auto v = redirect(device)) {
-      all.push_back(*std::move(v));
-      i.devices[name] = device;
-    }
-  // A restored snapshot must not attach the volumes of the instance that has continued.
-  for (auto& snapshot : left.what.was.kept)
-    for (auto& [name, device] : std::get<instance_snapshot>(snapshot).was.devices) redirect(device);
-  return all;
+  return redirect_volumes(s, left.what.was, left.suffix());
 }
 
 std::optional<lost_one> find_unconfirmed_volume(const state_view& s, const std::string& data_dir,

@@ -42,12 +42,12 @@ bool goes(const std::string& name, aside what) {
       "condemned", "cluster.crt",   "cluster.key",  "cluster.next.crt", "cluster.next.key",
       "join",      "join.accepted", "before-join",  notice_file,        "containers",
       "logs",      "applied",       "network-logs", "superseded",       "members"};
-  static const std::vector<std::string>
-      stays{"server.crt",    "server.key", "server.ca", "ca.crl", making,     mark_file,
-            "unix.socket",   "incus.pid",  "number",    "clock",  "made",     "storage-pools",
-            "disks",         "images",     "backups",   "trash",  "set-back", "begun",
-            "running-clock", "networks"};  // programs that serve them know
-                                           // their files there
+  static const std::vector<std::string> stays{
+      "server.crt",    "server.key",   "server.ca", "ca.crl", making,     mark_file,
+      "unix.socket",   "incus.pid",    "number",    "clock",  "made",     "storage-pools",
+      "disks",         "images",       "backups",   "trash",  "set-back", "begun",
+      "running-clock", "quorum-alert", "networks"};  // programs that serve them know their files
+                                                     // there
   const bool is_kept = name.starts_with(kept);
   return what == aside::everything ? !is_kept && !contains(stays, name)
                                    : contains(membership, name);

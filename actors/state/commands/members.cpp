@@ -110,8 +110,8 @@ void take_the_place_of(transaction& tx, member_id old, const member& successor) 
   // At the same address, musterd does not start while the old member's instances run.
   if (gone && gone->address != successor.address) begin_pending_failovers(tx, *gone, false);
   reassign_shared_objects(tx, old, fresh);
-  if (keeps_records) pass_backups_on(tx, old, fresh);
   if (gone) keep_replicated_instances(tx, *gone);
+  if (keeps_records) pass_backups_on(tx, old, fresh);
   if (keeps_records) pass_replicas_on(tx, old, fresh);
   for (auto i : tx.referring<instance>(lost)) {
     const auto pending = tx.row<pending_failover>({}, i.head.id);

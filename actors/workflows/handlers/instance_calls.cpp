@@ -1,3 +1,4 @@
+#include "actors/instances/recovery/file_comparison.hpp"
 #include "actors/replicas/base_images.hpp"
 #include "actors/replicas/call_handlers.hpp"
 #include "actors/state/live_pool_moves.hpp"
@@ -39,6 +40,7 @@ status serve(const context& ctx, const rpc::incoming& from, const calls::receive
   MUSTER_TRY(i);
   if (i->owner == ctx.server().self())
     return fail(errc::conflict, "The instance is already on this member");
+  MUSTER_TRY(instances::set_lost_move_aside(*i, ctx.server().self(), ctx.server().data_dir()));
   const auto unpack = [&](const part_source& read) {
     const auto box = replicas::arriving_container(
         ctx, state::with_pool_after_move(*ctx.server().local_view(), *i));

@@ -1,6 +1,7 @@
 #include "actors/workflows/images/image_resolution.hpp"
 
 #include "actors/state/restrictions/image_usage.hpp"
+#include "actors/state/rules/images.hpp"
 #include "actors/workflows/images/image_pull.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
@@ -58,7 +59,7 @@ result<image> pull_first_available(const context& ctx, const caller& by, image_q
 }
 
 status bound_shared_downloads(const context& ctx, const caller& by, project_id in,
-                              const std::string& fingerprint) {
+                              const std::string& fingerprint, log_index before) {
   static storage::shared_map<project_id, std::vector<std::string>> downloads;  // the newest first
   const auto s = ctx.server().local_view();
   const auto home = home_of(*s, in, "images");
@@ -70,12 +71,14 @@ status bound_shared_downloads(const context& ctx, const caller& by, project_id i
     return i && state::counts_towards_limit(*s, *p, *i) ? i : std::nullopt;
   };
   const auto all = downloads.update(in, [&](std::vector<std::string>& known) {
-    std::erase_if(known, [&](const auto& one) { return one == fingerprint || !find_counted(one); });
-    known.insert(known.begin(), fingerprint);
+    const auto added = find_counted(fingerprint);
+    if (std::erase(known, fingerprint) != 0 || (added && added->head.created > before))
+      known.insert(known.begin(), fingerprint);
+    std::erase_if(known, [&](const auto& one) { return !find_counted(one); });
     return known;
   });
   const auto is_unused_download = [&](const state_view& view, const image& i) {
-    return state::counts_towards_limit(view, *p, i) &&
+    return state::counts_towards_limit(view, *p, i) && !state::is_image_needed(view, i) &&
            view.referrers({table::image, i.fingerprint}, table::instance, std::nullopt, 1)
                .empty() &&
            !std::ranges::contains(view.all<image_alias>(home), i.head.id, &image_alias::target);

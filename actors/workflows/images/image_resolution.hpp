@@ -18,8 +18,10 @@ result<image> pull_first_available(const context& ctx, const caller& by, image_q
 /// Limits the unused shared images that this member has downloaded for a restricted client's
 /// launches in the project `in`. Deletes the oldest images that exceed the project's `limits.disk`.
 /// Must be called after each such download.
+/// @param before a log index from before the download; an earlier image is not the client's
+/// download
 /// @errors errc::bad_request: the new image alone exceeds the limit
 status bound_shared_downloads(const context& ctx, const caller& by, project_id in,
-                              const std::string& fingerprint);
+                              const std::string& fingerprint, log_index before);
 
 }  // namespace muster::workflows

@@ -4,6 +4,7 @@
 #include "actors/host/qemu/cpu_baseline.hpp"
 #include "actors/host/qemu/hardware_file.hpp"
 #include "actors/host/qemu/qemu_migration.hpp"
+#include "actors/instances/recovery/file_comparison.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/instances/vms/vm_disks.hpp"
 #include "actors/link/pump.hpp"
@@ -315,6 +316,7 @@ status receive_live_move(const context& ctx, const caller& by, const instance& i
   if (const auto why = failover::host_obstacle(ctx, *ctx.server().local_view(), i); !why.empty())
     return fail(errc::refused,
                 "The instance cannot run on \"" + ctx.server().name() + "\": " + why);
+  MUSTER_TRY(instances::set_lost_move_aside(i, ctx.server().self(), box.data_dir));
   if (const auto pool = move_state_of(i).new_pool.value_or("");
       !pool.empty() && pool != instances::pool_of(box.data_dir, box.id))
     return fail(errc::refused, "\"" + ctx.server().name() +

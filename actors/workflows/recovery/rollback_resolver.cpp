@@ -141,7 +141,8 @@ status resolve_rollback(const context& ctx, const instance& held) {
   if (!i || i->generation != held.generation || check_nothing_held(s, *i)) return ok();
   const auto recorded = position_of(s, *i).value_or(file_position{});
   const bool is_ahead = has_file_fault(s, *i, file_fault::newer);
-  const auto has_moved = is_ahead ? result<bool>(false) : may_have_moved(ctx, s, *i, i->generation);
+  const auto own = instances::find_files_after_lost_move(*i, i->owner, ctx.server().data_dir());
+  const auto has_moved = may_have_moved(ctx, s, *i, own ? own->who.generation : i->generation);
   MUSTER_TRY(has_moved);
   if (*has_moved) return ok();
   if (!recorded.newer_replicas.empty())

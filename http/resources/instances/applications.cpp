@@ -41,10 +41,12 @@ std::optional<response> create_from_registry(api& a, const request& r, const sta
       [&a, by = a.for_whom(r), quest = *quest, where, asked, in = first->head.project,
        name = first->name, architectures = *architectures, read = std::move(read),
        start = body.flag("start")](auto& h) -> status {
+        const auto before = a.server().local_view()->applied();
         const auto pulled =
             workflows::pull_first_available(a.work(), by, quest, architectures, where, h);
         if (pulled)
-          MUSTER_TRY(workflows::bound_shared_downloads(a.work(), by, in, pulled->fingerprint));
+          MUSTER_TRY(
+              workflows::bound_shared_downloads(a.work(), by, in, pulled->fingerprint, before));
         const auto now = a.server().local_view();
         auto i = pulled ? read(*now, *pulled) : pulled.error();
         MUSTER_TRY(i);

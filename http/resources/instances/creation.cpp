@@ -81,7 +81,7 @@ result<image> resolve_image(api& a, const request& r, const state_view& s,
                                                  *std::move(query), *architectures);
     MUSTER_TRY(found);  // an image from a registry has been pulled already
     MUSTER_TRY(workflows::bound_shared_downloads(a.work(), a.for_whom(r), api::project_of(s, r, ""),
-                                                 found->fingerprint));
+                                                 found->fingerprint, s.applied()));
     return found;
   }
   if (const auto alias = source.text("alias"); wanted.empty() && !alias.empty())
@@ -128,8 +128,9 @@ result<workflows::image_source> image_source_of(api& a, const request& r, const 
   return workflows::image_source(
       [&a, by = a.for_whom(r), query = *query, in = i.head.project,
        wanted = i.image_fingerprint](node::operations::handle& h) -> status {
+        const auto before = a.server().local_view()->applied();
         MUSTER_TRY(workflows::ensure_image(a.work(), by, query, in, wanted, h));
-        return workflows::bound_shared_downloads(a.work(), by, in, wanted);
+        return workflows::bound_shared_downloads(a.work(), by, in, wanted, before);
       });
 }
 

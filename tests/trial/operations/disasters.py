@@ -141,9 +141,10 @@ def delete_revived_objects(trial):
 
 
 def start_again(trial, disks):
-    """Starts the recovered instances that ran before the disaster."""
-    for key in sorted(key for key, shown in disks.items() if shown.get("status") in ("Running", "Frozen")):
-        if read(trial.cluster.api, key.url())["status"] == "Stopped":
+    """Starts the recovered instances that ran before the disaster, or had crashed."""
+    for key in sorted(key for key in disks if key.kind == "instance"):
+        should_run = disks[key]["status"] in ("Running", "Frozen") or "Stopped" not in trial.state[key].power
+        if should_run and read(trial.cluster.api, key.url())["status"] == "Stopped":
             trial.log(f"    start of {key} {send(trial.cluster.api, 'PUT', key.url('/state'), {'action': 'start'})}")
 
 

@@ -4,6 +4,7 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/features.hpp"
 #include "schemas/file_positions.hpp"
+#include "schemas/relations/identities.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/volume_replicas.hpp"
 #include "storage/instances/replica_records.hpp"
@@ -35,15 +36,23 @@ status offer_to_owner(const context& ctx, const state_view& s, const instance& i
                           {.timeout = std::chrono::seconds(10)});
 }
 
+bool has_own_files(const state_view& s, const instance& i) {
+  return i.status != instance_status::error && i.status != instance_status::creating &&
+         check_nothing_held(s, i).ok();
+}
+
 bool may_claim(const context& ctx, const acting_member& me,
                const instances::stored_replica& replica) {
   const auto i = instance_of_sync(*me.view, replica.instance_id, replica.sync);
   if (i && std::ranges::count(i->holders, me.self) != 0) return true;
-  // The instance has come to this member after that sync, and its files are known to be here.
-  if (i && i->owner == me.self)
-    return replica.sync.of.generation < i->generation && i->status != instance_status::error &&
-           i->status != instance_status::creating && check_nothing_held(*me.view, *i).ok();
+  if (i && i->owner == me.self)  // the instance has come to this member after that sync
+    return replica.sync.of.generation < i->generation && has_own_files(*me.view, *i);
   if (i) return offer_to_owner(ctx, *me.view, *i, replica.sync).ok();
+  // An instance whose replicas were turned off has got a new id from its recovery.
+  for (const auto& other : me.view->referring<instance>(by_uuid(replica.sync.instance)))
+    if (replica.instance_id && replica_policy_of(*me.view, other).count == 0 &&
+        has_own_files(*me.view, other))
+      return true;
   return std::ranges::any_of(replica.sync.volumes, [&](const instances::synced_volume& v) {
     return replica_on(*me.view, {v.id}, me.self).has_value();
   });

@@ -5,10 +5,10 @@
 #include "schemas/features.hpp"
 #include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
-#include "schemas/replica_policy.hpp"
 #include "storage/instances/container_files.hpp"
 #include "storage/instances/sync_history_files.hpp"
 #include "storage/threads/shared_map.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <algorithm>
 #include <format>
@@ -18,6 +18,7 @@ namespace muster::replicas {
 namespace {
 
 constexpr std::chrono::seconds replica_check_timeout{1};
+constexpr std::chrono::seconds replica_setup_time_max{3};
 
 /// The members that have not answered lately. Only the first of many starts waits for them.
 storage::shared_map<member_id, bool>& silent_replica_members() {
@@ -57,31 +58,55 @@ std::vector<member> members_to_ask(const context& ctx, const state_view& s, cons
   return all;
 }
 
-/// Holds a protected instance if a replica member has taken the instance over in a part of the
-/// history that the records lack. That member then continues. Returns whether the instance is held
-/// for that member.
-result<bool> note_later_files(const context& ctx, const instance& i, const member& on) {
-  const auto s = ctx.server().local_view();
-  if (replica_policy_of(*s, i).healing.empty()) return false;
+/// Checks that the member `on` has not used up its replica by taking the instance over, in a part
+/// of the history that the records lack. Otherwise holds the instance, which is to continue on that
+/// member.
+/// @errors errc::refused: the instance is held; errc::conflict: the member has to be asked again
+status check_no_later_files(const context& ctx, const state_view& s, const instance& i,
+                            member_id on, std::uint64_t generation, bool has_diverged) {
+  const auto m = s.row<member>({}, {on.value});
+  const bool is_noted =
+      std::ranges::contains(position_of(s, i).value_or(file_position{}).newer_replicas, on);
+  if (!m || (!is_noted && !std::ranges::contains(i.seeded, on))) return ok();
   const auto later =
       ctx.peers()
           .query_each(
-              {on}, [&](const member&) { return calls::find_later_files{rpc::ref_of(i)}; },
+              {*m}, [&](const member&) { return calls::find_later_files{rpc::ref_of(i)}; },
               replica_check_timeout)
           .front();
-  MUSTER_TRY(later);
-  const auto directory = instances::container_directory(ctx.server().data_dir(), i.head.id);
-  if (later->generation <= std::max(i.generation, generation_on_disk(directory, i).value_or(0)))
-    return false;
-  if (std::ranges::contains(position_of(*s, i).value_or(file_position{}).newer_replicas, on.id()))
-    return true;
-  MUSTER_TRY(ctx.submit(
-      internal_caller("replica"),
-      note_newer_replica{
-          key_of(i), lineage_of(i), on.id(), false,
-          "The cluster's records were set back to a time before the instance continued on " +
-              on.name + ", which has later files"}));
-  return true;
+  if (!later)
+    return fail(errc::conflict,
+                m->name + " has not said which files it has: " + later.error().detail);
+  if (later->generation <= generation) return ok();
+  // Each state has writes of its own, so the member keeps its files as a copy.
+  if (!is_noted && has_diverged)
+    return fail(errc::conflict, m->name + " has yet to set aside its files from before a rollback");
+  const auto text =
+      "The cluster's records were set back to a time before the instance continued on " + m->name +
+      ". To continue from those later files, run \"incus admin recover\" on " + m->name;
+  if (!is_noted)
+    MUSTER_TRY(ctx.submit(internal_caller("replica"),
+                          note_newer_replica{key_of(i), lineage_of(i), on, false, text}));
+  return fail(errc::refused, text);
+}
+
+/// Returns the members that have answered, and whose replicas were compared.
+result<std::vector<member_id>> compare_replicas_on(const context& ctx, const instance& i,
+                                                   const std::vector<member>& asked) {
+  const auto said = ctx.peers().query_each(
+      asked, [&](const member&) { return calls::describe_replica{rpc::ref_of(i)}; },
+      replica_check_timeout);
+  std::vector<member_id> all;
+  for (std::size_t n = 0; n < asked.size(); ++n) {
+    if (!said[n]) continue;
+    const auto on = asked[n].id();
+    const auto compared = compare_replica(ctx, i, on, read_description(*said[n], on).whole);
+    if (compared || compared.error().code == errc::refused)
+      all.push_back(on);
+    else if (compared.error().code != errc::conflict)
+      return compared.error();
+  }
+  return all;
 }
 
 }  // namespace
@@ -105,6 +130,11 @@ status compare_replica(const context& ctx, const instance& i, member_id on,
   if (!generation) return fail(errc::not_found, "the instance's files are not on this member");
   const auto history = instances::load_sync_history(directory, i.head.id, *generation);
   MUSTER_TRY(history);
+  const bool has_diverged =
+      history->unverified.contains(on) || ctx.drivers().processes->pid_of(i.head.id) != 0;
+  if (!replica)
+    MUSTER_TRY(
+        check_no_later_files(ctx, *s, i, on, std::max(*generation, i.generation), has_diverged));
   const bool is_newer =
       replica && !includes_sync(*history, {std::max(*generation, i.generation), i.tree}, *replica);
   const auto recorded = position_of(*s, i).value_or(file_position{});
@@ -113,8 +143,6 @@ status compare_replica(const context& ctx, const instance& i, member_id on,
     MUSTER_TRY(instances::change_sync_history(directory, i.head.id, *generation,
                                               [on](auto& next) { next.unverified.erase(on); }));
   if (is_newer != was_newer) {
-    const bool has_diverged =
-        history->unverified.contains(on) || ctx.drivers().processes->pid_of(i.head.id) != 0;
     MUSTER_TRY(ctx.submit(
         internal_caller("replica"),
         note_newer_replica{key_of(i), lineage_of(i), on, has_diverged,
@@ -127,24 +155,23 @@ status compare_replica(const context& ctx, const instance& i, member_id on,
 
 result<std::vector<member_id>> compare_reachable_replicas(const context& ctx, const instance& i) {
   auto left = i.holders;
-  const auto asked = members_to_ask(ctx, *ctx.server().local_view(), i);
-  const auto said = ctx.peers().query_each(
-      asked, [&](const member&) { return calls::describe_replica{rpc::ref_of(i)}; },
-      replica_check_timeout);
-  for (std::size_t n = 0; n < asked.size(); ++n) {
-    const auto on = asked[n].id();
-    if (!said[n]) {
-      if (!ctx.online().contains(on)) silent_replica_members().put(on, true);
-      continue;
-    }
-    // A failover or a move uses up the replica.
-    const auto has_later_files =
-        said[n]->is_complete ? result<bool>(false) : note_later_files(ctx, i, asked[n]);
-    if (!has_later_files) continue;
-    const auto compared =
-        *has_later_files ? ok() : compare_replica(ctx, i, on, read_description(*said[n], on).whole);
-    if (!compared && compared.error().code != errc::refused) return compared.error();
-    std::erase(left, on);
+  auto asked = members_to_ask(ctx, *ctx.server().local_view(), i);
+  // After a boot of all servers, a member answers with an error until it has set up its pools.
+  const auto retry_until = clock::now() + replica_setup_time_max;
+  while (!asked.empty()) {
+    const auto began = clock::now();
+    const auto compared = compare_replicas_on(ctx, i, asked);
+    MUSTER_TRY(compared);
+    const bool has_timed_out = clock::now() - began >= replica_check_timeout;
+    const bool is_overdue = clock::now() >= retry_until;
+    for (const auto on : *compared) std::erase(left, on);
+    std::erase_if(asked, [&](const member& m) {
+      if (std::ranges::contains(*compared, m.id())) return true;
+      const bool is_silent = is_overdue || !ctx.online().contains(m.id());
+      if (is_silent) silent_replica_members().put(m.id(), true);
+      return is_silent || has_timed_out;
+    });
+    if (!asked.empty()) storage::pause(std::chrono::milliseconds(100), "the pool of a replica");
   }
   return left;
 }

@@ -11,7 +11,7 @@ instances::position_access position_access_of(const context& ctx);
 
 /// Compares a replica with the instance's sync history, and records whether the replica is newer.
 /// @param replica absent if the member has no complete replica
-/// @errors errc::refused: the replica is newer
+/// @errors errc::refused: the replica, or the files that the member has made of it, are newer
 status compare_replica(const context& ctx, const instance& i, member_id on,
                        const std::optional<instances::reported_replica>& replica);
 /// Asks the replica members of an instance, and compares their replicas. Skips the members that are

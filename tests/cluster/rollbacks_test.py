@@ -390,24 +390,64 @@ class LostFailover(DisasterTest):
         self.recover_files(servers[1])
         self.assertEqual(self.text_of("db-before-failover"), between)
 
-    def test_instance_continues_on_the_member_that_took_over_although_the_former_owner_has_its_files(self):
-        servers = self.start(3, {"cluster.healing_threshold": "10"})
-        self.launch("db", servers[2], PROTECTED, volume="logs")
-        holder, = self.sync("db")
-        wait_for(lambda: "volatile.healing.guarded" in self.shown("db")["config"], DEADLINE_S, 0.3)
-        put_back = self.copy_servers({server: [server.dir] for server in servers})
-        servers[2].power_off()
-        wait_for(lambda: self.shown("db").get("location") == holder.name, DEADLINE_S, 0.3)
+
+class LostPromotion(DisasterTest):
+    """All members get older records, from before a replica was promoted. The former owner still has the files that match them."""
+
+    def set_back(self, config, is_stopped=False):
+        """Leaves all servers off."""
+        self.owner = self.start(3, {"cluster.healing_threshold": "600"})[2]
+        self.launch("db", self.owner, config, volume="logs")
+        if is_stopped:
+            self.act("db", "stop")
+        self.holder, = self.sync("db")
+        put_back = self.copy_servers({server: [server.dir] for server in self.cluster.members})
+        self.owner.power_off()
+        wait_for(lambda: self.asked.muster("replica", "promote", "db").returncode == 0, DEADLINE_S, 0.5)
         self.wait_running("db")
-        newest = self.write("db"), self.write_volume("logs")
-        self.wait_until_idle(holder)
+        self.newest = self.write("db") + self.write_volume("logs")
+        self.wait_until_idle(self.holder)
         put_back()
-        for server in (holder, servers[2]):  # these two have the first quorum
+        self.other, = (server for server in self.cluster.members if server not in (self.owner, self.holder))
+
+    def start_with_quorum_of(self, *servers):
+        for server in servers:
             server.start()
-        self.asked = holder.wait_ready()
+        self.asked = servers[0].wait_ready()
+
+    def assert_runs_on_later_files(self):
+        self.assertEqual((self.wait_running("db"), self.incus("exec", "db", "--", "cat", "/text", "/data/text")), (self.holder.name, self.newest))
+        self.assertEqual(len(self.running_texts()), 1)
+
+    def test_protected_instance_continues_on_the_member_that_took_over(self):
+        self.set_back(PROTECTED)
+        self.start_with_quorum_of(self.holder, self.owner)
         self.assertIn("before the instance moved", self.wait_problem("rolled_back")["cause"])
-        self.assertEqual((self.wait_running("db"), self.incus("exec", "db", "--", "cat", "/text", "/data/text")), (holder.name, "".join(newest)))
-        self.assertEqual(self.running_texts(), [newest[0]])
+        self.assert_runs_on_later_files()
+
+    def test_stopped_instance_waits_until_the_later_files_are_recovered(self):
+        self.set_back(REPLICATED, is_stopped=True)
+        self.start_with_quorum_of(self.holder, self.owner, self.other)
+        self.assertIn(f'"incus admin recover" on {self.holder.name}', self.wait_problem("replica_is_newer")["cause"])
+        time.sleep(CLEANUP_S)
+        self.assertIn("a disk was set back", self.error_of("PUT", "/1.0/instances/db/state", {"action": "start"}))
+        self.assertIn("incus admin recover", self.muster("replica", "promote", "db", code=1))
+        self.recover_files(self.holder)
+        self.act("db", "start")
+        self.assert_runs_on_later_files()
+        self.wait_no_problem("replica_is_newer")
+
+    def test_later_files_are_offered_if_the_instance_has_run_on_its_older_files(self):
+        self.set_back(PROTECTED)
+        self.start_with_quorum_of(self.other, self.owner)
+        self.wait_running("db")
+        diverged = self.write("db")
+        self.act("db", "stop")
+        self.holder.start()
+        wait_for(lambda: "instance default/db-before-failover" in self.wait_problem("files_unlisted")["cause"], DEADLINE_S, 0.5)
+        self.recover_files(self.holder)
+        self.incus("start", "db", "db-before-failover")
+        self.assertEqual((self.text_of("db"), self.incus("exec", "db-before-failover", "--", "cat", "/text", "/data/text")), (diverged, self.newest))
 
 
 class LostMoveAndOlderPool(DisasterTest):
@@ -424,7 +464,9 @@ class LostMoveAndOlderPool(DisasterTest):
         put_back()
         for server in servers:
             server.start()
-        wait_for(lambda: self.asked.wait_ready() and len(self.cluster.online()) == 3, DEADLINE_S, 0.3)
+        for server in servers:
+            server.wait_ready()
+        wait_for(lambda: all(one["reachable"] for server in servers for one in server.status()["members"]), DEADLINE_S, 0.3)
         for line in ("move db --target n1", "start db"):
             self.incus(*line.split())
         self.recover_files(servers[0])

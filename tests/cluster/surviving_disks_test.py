@@ -116,6 +116,18 @@ class Replicas(DisasterTest):
             self.incus("start", name)
             self.assertEqual(self.incus("exec", name, "--", "cat", "/text", "/data/text"), texts)
 
+    def test_replica_that_was_turned_off_goes_after_both_servers_have_joined_again(self):
+        owner, holder = self.replicate()
+        replica, = glob.glob(f"{self.disk_of(holder)}/replicas/*")
+        holder.power_off()
+        self.incus("config", "unset", "db", "cluster.replicas")
+        wait_for(lambda: not any(one["replicas"] for one in json.loads(self.muster("replica", "list", "--json"))["instances"]), DEADLINE_S, 0.5)
+        self.rejoin(owner)
+        self.recover_files(owner)
+        self.rejoin(holder)
+        wait_for(lambda: not os.path.exists(replica), DEADLINE_S, 0.5)
+        self.assertEqual({disk: self.text_of(disk) for disk in self.texts}, self.texts)
+
     def test_sent_syncs_outlast_a_rejoin_only_while_the_instance_has_no_files(self):
         owner, _ = self.replicate()
         sent, = glob.glob(f"{self.disk_of(owner)}/replicas/*")

@@ -25,6 +25,29 @@ class LostLeader(unittest.TestCase):
             cluster[0].start()
             wait_for(lambda: first["id"] in web.received("id"), 90)
 
+    def test_lost_quorum_is_resolved_after_the_member_was_reset_and_has_joined_again(self):
+        web = WebServer()
+        self.addCleanup(web.close)
+
+        def statuses():
+            return [status for kind, status in zip(web.received("kind"), web.received("status")) if kind == "no_quorum"]
+        with Cluster(3) as cluster:
+            cluster.wait_voters(3)
+            first, *others = cluster.members
+            first.unix().done("PATCH", "/1.0", {"config": target_config("hook", {**web.keys, "types": "warning"})})
+            for member in others:
+                member.kill()
+            wait_for(statuses, 60)
+            first.kill()
+            for member in others:
+                member.start()
+            self.assertEqual(first.muster("reset", "--yes").returncode, 0)
+            first.start().wait_ready()
+            token = wait_for(lambda: others[0].muster("token", first.name, "--replace").stdout.strip(), 90, 0.5)
+            joined = first.muster("join", token, "--address", first.address)
+            self.assertEqual(joined.returncode, 0, joined.stderr)
+            wait_for(lambda: statuses() == ["open", "resolved"], 60)
+
     def test_the_next_leader_delivers_and_the_last_member_reports_the_lost_quorum(self):
         web, hanging, heartbeat = servers = [WebServer() for _ in range(3)]
         for server in servers:

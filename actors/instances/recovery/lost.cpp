@@ -87,9 +87,9 @@ bool has_record(const state_view& s, object_id id, const container_identity& who
   if (!rows.empty() && awaits_promotion(rows[0]) && who.generation >= rows[0].generation)
     return false;
   // The cluster's records were set back.
-  const auto fault = rows.empty() ? file_fault::none : fault_of(s, rows[0]);
-  if ((fault == file_fault::newer && who.generation == rows[0].generation) ||
-      (fault != file_fault::none && who.generation > rows[0].generation))
+  if (!rows.empty() && !check_not_held(s, rows[0]) &&
+      (who.generation > rows[0].generation ||
+       (who.generation == rows[0].generation && fault_of(s, rows[0]) == file_fault::newer)))
     return false;
   return !rows.empty() && rows[0].uuid == who.instance &&
          (is_born_here || rows[0].generation <= who.generation);

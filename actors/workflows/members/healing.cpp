@@ -227,7 +227,14 @@ status promote_one(const context& ctx, const caller& by, const instance& i, cons
                                        (how.only ? "that member has no replica of the instance"
                                                  : "the instance has no replicas") +
                                        ". See: muster replica list");
-  const bool may_have_moved = from->data == failover::replica_freshness::none && i.generation > 1;
+  const bool has_no_data = from->data == failover::replica_freshness::none;
+  if (has_no_data &&
+      std::ranges::contains(position_of(*s, i).value_or(file_position{}).newer_replicas, from->on))
+    return fail(
+        errc::bad_request,
+        cannot + "the instance has already run from that replica. Run \"incus admin recover\" on " +
+            s->row<member>({}, {from->on.value}).value_or(member{}).name);
+  const bool may_have_moved = has_no_data && i.generation > 1;
   if (!from->unusable.empty())
     return fail(errc::unavailable,
                 cannot + s->row<member>({}, {from->on.value}).value_or(member{}).name + ": " +

@@ -33,9 +33,18 @@ using instances::lost_one;
 constexpr std::uint64_t lost_generations_max = 1000;
 
 bool are_files_newer(const state_view& s, const object& held, const lost_one& found) {
-  return fault_of(s, held) == file_fault::newer ||
+  const auto* i = std::get_if<instance>(&held);
+  return fault_of(s, held) == file_fault::newer || (i && found.who.generation > i->generation) ||
          (has_lost_files(s, held) &&
           head_of(found.was.row).modified_ms >= head_of(held).modified_ms);
+}
+
+/// Returns whether the instance's owner holds it for the files that this member has found.
+bool waits_for_later_files(const state_view& s, member_id self, const instance& i,
+                           const lost_one& found) {
+  const auto recorded = position_of(s, i).value_or(file_position{});
+  return found.who.generation > i.generation && !recorded.has_diverged &&
+         std::ranges::contains(recorded.newer_replicas, self);
 }
 
 /// Returns the snapshots of both records whose files exist. The newer record keeps its names.
@@ -259,7 +268,8 @@ std::optional<object> held_record_for(const state_view& s, member_id self, const
   };
   if (const auto* i = std::get_if<instance>(&found.was.row)) {
     for (const auto& row : s.referring<instance>(by_uuid(i->uuid)))
-      if (row.head.id == i->head.id && is_held(row)) return row;
+      if (row.head.id == i->head.id && (is_held(row) || waits_for_later_files(s, self, row, found)))
+        return row;
     return std::nullopt;
   }
   const auto& v = std::get<volume>(found.was.row);

@@ -110,7 +110,7 @@ status continue_after_lost_move(const context& ctx, const instance& held) {
   MUSTER_TRY(read);
   const auto i = read->state->row<instance>(held.head.project, held.head.id);
   const auto found = i && state::may_yield_to_replica(*read->state, *i) ? find(*i) : std::nullopt;
-  if (!found) return ok();
+  if (!found || position_of(*read->state, *i).value_or(file_position{}).has_diverged) return ok();
   const auto has_moved_on = may_have_moved(ctx, *read->state, *i, found->who.generation);
   MUSTER_TRY(has_moved_on);
   if (*has_moved_on) return ok();

@@ -7,6 +7,7 @@ import signal
 import time
 import unittest
 
+from clients import run_in
 from disasters import DEADLINE_S, PROTECTED, REPLICATED, ROLLBACK_KINDS, DisasterTest
 from hosts import run
 from loopback import wait_for
@@ -415,8 +416,11 @@ class LostPromotion(DisasterTest):
             server.start()
         self.asked = servers[0].wait_ready()
 
+    def texts_in(self, name):
+        return run_in(self.api, name, "cat", "/text", "/data/text")[1]
+
     def assert_runs_on_later_files(self):
-        self.assertEqual((self.wait_running("db"), self.incus("exec", "db", "--", "cat", "/text", "/data/text")), (self.holder.name, self.newest))
+        self.assertEqual((self.wait_running("db"), self.texts_in("db")), (self.holder.name, self.newest))
         self.assertEqual(len(self.running_texts()), 1)
 
     def test_protected_instance_continues_on_the_member_that_took_over(self):
@@ -447,7 +451,7 @@ class LostPromotion(DisasterTest):
         wait_for(lambda: "instance default/db-before-failover" in self.wait_problem("files_unlisted")["cause"], DEADLINE_S, 0.5)
         self.recover_files(self.holder)
         self.incus("start", "db", "db-before-failover")
-        self.assertEqual((self.text_of("db"), self.incus("exec", "db-before-failover", "--", "cat", "/text", "/data/text")), (diverged, self.newest))
+        self.assertEqual((self.text_of("db"), self.texts_in("db-before-failover")), (diverged, self.newest))
 
 
 class LostMoveAndOlderPool(DisasterTest):

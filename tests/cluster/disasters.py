@@ -19,6 +19,8 @@ REPLICATED = {"cluster.replicas": "1", "cluster.replicas.interval": "5s"}
 PROTECTED = {**REPLICATED, "cluster.healing": "replica"}
 ROLLBACK_KINDS = {"files_set_back", "replica_is_newer", "rolled_back", "files_missing"}
 DEADLINE_S = 120
+# The cleanup discards a tree without a record after 20 s, and runs every 10 s.
+CLEANUP_S = 35
 
 
 class DisasterTest(unittest.TestCase):

@@ -1,5 +1,6 @@
-"""Tests that a power cut cannot undo a deletion in a pool whose disk is not the disk of the data directory."""
+"""Tests that a power cut cannot undo a deletion or empty a record in a pool whose disk is not the disk of the data directory."""
 import os
+import pathlib
 import unittest
 
 from hosts import Hosts, run
@@ -18,6 +19,9 @@ class DurableTrash(unittest.TestCase):
     def delete_and_cut_power(self, url):
         run("sync", "--file-system", self.disk.mount_point)
         self.cluster.api.done("DELETE", url)
+        self.cut_power()
+
+    def cut_power(self):
         self.disk.stop_writing()
         self.server.power_off()
         run("umount", "--lazy", self.disk.mount_point)
@@ -27,6 +31,16 @@ class DurableTrash(unittest.TestCase):
         self.server.power_on()
         self.cluster.api.done("DELETE", "/1.0/storage-pools/p")
         wait_for(lambda: not os.listdir(self.disk.mount_point))
+
+    def test_record_beside_an_instance_is_not_left_empty(self):
+        run("mount", "-o", "remount,noauto_da_alloc", self.disk.mount_point)  # like btrfs and XFS, do not write a file before its rename
+        self.cluster.create("web", self.server, {"root": {"type": "disk", "path": "/", "pool": "p"}})
+        record, = wait_for(lambda: list(pathlib.Path(self.disk.mount_point).glob("containers/*/record")))
+        self.cluster.api.done("PATCH", "/1.0/instances/web", {"config": {"user.note": "a later setting"}})
+        wait_for(lambda: b"a later setting" in record.read_bytes())
+        run("sync", record.parent)
+        self.cut_power()
+        self.assertIn(b"a later setting", record.read_bytes())
 
     def test_deleted_instance_stays_deleted(self):
         self.cluster.create("web", self.server, {"root": {"type": "disk", "path": "/", "pool": "p"}})

@@ -30,7 +30,6 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <ranges>
 #include <set>
 #include <sys/stat.h>
@@ -261,17 +260,8 @@ void note_record(const state_view& s, const object& row, const std::string& fold
   }
   const auto before = storage::read_file(path, row_file_bytes_max);
   if (before && *before == text) return;
-  // The first record must survive a power cut. Later ones fall back to an earlier record.
-  if (!before) {
-    if (!storage::write_file_durably(path, text)) noted = {};  // the next upkeep tries again
-    return;
-  }
-  const auto unfinished = path + ".new";
-  std::ofstream out(unfinished, std::ios::binary);
-  out << text;
-  out.close();
-  ::chmod(unfinished.c_str(), 0600);
-  if (out) ::rename(unfinished.c_str(), path.c_str());  // else the disk is full
+  // Without a sync, a power cut could leave an empty file, and a recovery would not find the files.
+  if (!storage::write_file_durably(path, text)) noted = {};  // the next upkeep tries again
 }
 
 last_record current_record(const state_view& s, const object& row) {

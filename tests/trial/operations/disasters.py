@@ -108,11 +108,13 @@ def must_succeed(trial, text, attempt):
 
 
 def prepare_for_rejoin(user):
-    """A recovered replica no longer belongs to its application, which the model cannot express."""
+    """A recovered replica no longer belongs to its application, which the model cannot express. Recovered copies count towards the projects' limits."""
     if user.trial.evacuated or any(shown["status"] != "Created" for shown in user.inventory.of("pool").values()):
         raise NotApplicable("a member is out of service, or a pool is pending")
     for key in [key for key, shown in user.inventory.of("profile").items() if is_application(shown)]:
         user.do(applications.delete(user, key))
+    for key in [key for key, shown in user.inventory.of("project").items() if "limits.instances" in shown["config"]]:
+        user.do(user.update(key, {"config": {"limits.instances": None}}))
 
 
 def rejoin(trial, server, member):

@@ -3,6 +3,7 @@ import contextlib
 import glob
 import json
 import os
+import pathlib
 import re
 import signal
 import time
@@ -107,6 +108,17 @@ def must_succeed(trial, text, attempt):
     trial.expect("recovery", problems)
 
 
+def replicas_of_deleted_copies(trial):
+    """The next copy from before a failover gets the same name, and muster would then refuse to recover the replica."""
+    names = {key.name for key in trial.inventory.of("instance")}
+    for server in trial.cluster.members:
+        for path in glob.glob(f"{server.root}{server.dir}/storage-pools/*/replicas/i*/records"):
+            with contextlib.suppress(FileNotFoundError):
+                found = re.search(rb"instance-\d+-before-failover(-\d+)?", pathlib.Path(path).read_bytes())
+                if found and not any(name.endswith(found[0].decode()) for name in names):
+                    yield f"{server.name} keeps a replica of the deleted {found[0].decode()}"
+
+
 def prepare_for_rejoin(user):
     """A recovered replica no longer belongs to its application, which the model cannot express. Recovered copies count towards the projects' limits."""
     if user.trial.evacuated or any(shown["status"] != "Created" for shown in user.inventory.of("pool").values()):
@@ -115,6 +127,7 @@ def prepare_for_rejoin(user):
         user.do(applications.delete(user, key))
     for key in [key for key, shown in user.inventory.of("project").items() if "limits.instances" in shown["config"]]:
         user.do(user.update(key, {"config": {"limits.instances": None}}))
+    user.trial.expect("leftovers", lambda: list(replicas_of_deleted_copies(user.trial)))
 
 
 def rejoin(trial, server, member):

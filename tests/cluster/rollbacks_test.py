@@ -184,6 +184,8 @@ class OlderServer(DisasterTest):
         older = self.launch("db", self.owner, config, self.pool)
         self.sync("db")
         wait_for(lambda: os.path.islink(next(glob.iglob(f"{self.owner.dir}/containers/*/position"), "")), DEADLINE_S)
+        # The confirmation of the fencing changes the record, and so advances the position.
+        wait_for(lambda: "cluster.healing" not in config or "volatile.healing.guarded" in self.shown("db")["config"], DEADLINE_S, 0.3)
         put_back = self.copy_disks(self.owner, self.owner.dir, self.disk_of(self.owner))
         newer = self.write("db")
         holder, = self.sync("db")
@@ -344,6 +346,12 @@ class OlderBtrfsPool(DisasterTest):
         self.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs", "config": {"size": "512MiB"}})
         self.reset(server)
         self.assertEqual([line.split()[1] for line in server.run("cat", "/proc/self/mounts").splitlines() if f" {server.dir}/" in line], [disk])
+
+    def test_reset_waits_for_a_pool_that_is_still_in_use(self):
+        server, = self.start(1)
+        self.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs", "config": {"size": "512MiB"}})
+        server.run("sh", "-c", f"cd {server.dir}/storage-pools/fast; sleep 5 >/dev/null 2>&1 &")
+        self.assertIn("the old state is kept", self.reset(server))
 
     def test_reset_names_a_pool_that_it_cannot_list(self):
         server, = self.start(1)

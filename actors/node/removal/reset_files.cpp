@@ -10,6 +10,7 @@
 #include "storage/identity.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/provenance.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <algorithm>
 #include <cstring>
@@ -106,8 +107,17 @@ status let_go(const std::string& data_dir, aside what) {
   if (what != aside::everything) return instances::unmount_below(at(data_dir, "containers"));
   std::error_code none;
   const auto top = fs::canonical(data_dir, none);
-  return instances::unmount_below(
-      data_dir, [&](const fs::path& point) { return is_operators_disk(top, point); });
+  // The monitor of an instance that has just stopped still uses the instance's pool.
+  constexpr std::chrono::seconds busy_time_max(15);
+  auto unmounted = ok();
+  const auto waited = storage::wait_until(
+      std::chrono::steady_clock::now() + busy_time_max, "busy storage pools",
+      storage::every(std::chrono::milliseconds(100)), [&] {
+        unmounted = instances::unmount_below(
+            data_dir, [&](const fs::path& point) { return is_operators_disk(top, point); });
+        return unmounted.ok();
+      });
+  return waited ? ok() : unmounted;
 }
 
 }  // namespace

@@ -21,6 +21,7 @@ from .cluster import hosted_on, server_with_instance
 
 POOL_ENTRIES = {"containers", "storage-pools", "disks", "trash"}  # of a data directory; they stand for the disks of the pools
 QUIET_S = 15  # muster has compared all files and replicas of a server within this time
+RECORD_DELAY_S = 4  # a recovery uses the settings that are stored beside the files, a second or two after each change
 RECOVERED = ("location", "instance", "snapshot", "backup", "volume", "volume-snapshot", "volume-backup")  # copies from before a failover
 
 
@@ -128,6 +129,7 @@ def prepare_for_rejoin(user):
     for key in [key for key, shown in user.inventory.of("project").items() if "limits.instances" in shown["config"]]:
         user.do(user.update(key, {"config": {"limits.instances": None}}))
     user.trial.expect("leftovers", lambda: list(replicas_of_deleted_copies(user.trial)))
+    time.sleep(RECORD_DELAY_S)
 
 
 def rejoin(trial, server, member):

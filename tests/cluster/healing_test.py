@@ -83,7 +83,7 @@ class Healing(unittest.TestCase):
 
     def guard_of(self, member):
         found = subprocess.run(["pgrep", "-f", f"container-guard {member.dir}$"], capture_output=True, text=True).stdout
-        return int(found) if found else None
+        return int(found) if len(found.split()) == 1 else None  # a new guard has a parent for a moment
 
     def cut(self, member):
         run("ip", "link", "set", member.link, "down")

@@ -87,6 +87,21 @@ class OnBtrfs(WithApplications):
         replica, = wait_for(lambda: [one for one in self.serving("refused") if one["revision"] == 1 and one["name"] != first], 120, 0.5)
         self.assertEqual((self.c.inside(replica["name"], "md5sum /data/table"), self.verdict(replica["name"])["possible"]), (checksum, True))
 
+    def test_rollback_is_retried_after_its_first_attempt_was_interrupted(self):
+        checksum, owner = self.deploy("retried", 1), self.c[2]
+        owner.kill()
+        owner.start(env={"MUSTER_TEST_FAULT": "succession.after_stop:4"}).wait_ready()  # the update fails three times before its rollback
+        first = self.current("retried")
+        nic = ("eth0", "nic", "network=lan", "ipv4.address=10.95.0.78")
+        self.incus("create", "web", "squatter")
+        self.addCleanup(self.incus, "delete", "squatter")
+        self.incus("config", "device", "add", "squatter", *nic)
+        self.incus("profile", "device", "add", "retried", *nic)
+        wait_for(lambda: not owner.is_running(), 120, 0.05)
+        owner.start().wait_ready()
+        replica, = wait_for(lambda: [one for one in self.serving("retried") if one["revision"] == 1 and one["name"] != first], 120, 0.5)
+        self.assertEqual(self.c.inside(replica["name"], "md5sum /data/table"), checksum)
+
     def cut_power_during_update(self, name, fault_point):
         """Without a fault point, cuts the power when the update is complete, but its sync is not."""
         checksum, owner = self.deploy(name, CHOSEN_MIB or 1), self.c[2]

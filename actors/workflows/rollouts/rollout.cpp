@@ -413,7 +413,10 @@ void rollout::reconcile(const profile& p, const application_settings& settings) 
   if (!store_progress(seen, stall)) return;
   auto step = next_rollout_step(settings.replicas, seen.replicas, seen.policy);
   if (settings.is_paused && is_update_step(step, settings.replicas, seen.replicas)) step = {};
+  const bool has_added_last_good = adds_last_good_;
   auto work = work_for(seen, step);
+  // The failures of the new revision must not count against the revision that has worked.
+  if (adds_last_good_ && !has_added_last_good) failed_steps_ = 0;
   if (!work) step_failure_.clear();
   const auto failed = seen.policy.has_failed ? failure_text(p, seen.target) : "";
   const auto stranded =

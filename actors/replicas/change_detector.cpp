@@ -36,7 +36,7 @@ bool change_detector::has_changed() const {
     }
     const auto now = storage::inspect_btrfs_subvolume(one.live_path);
     return !now || !one.snapshot || one.snapshot->parent != now->uuid ||
-           one.snapshot->changed != now->changed;
+           one.snapshot->changed != now->changed || one.snapshot->created < now->committed;
   });
 }
 

@@ -65,6 +65,8 @@ std::optional<subvolume_facts> inspect_btrfs_subvolume(const std::string& direct
                         text_of_uuid(info.received_uuid), info.ctransid};
   if (facts.origin.empty()) facts.origin = facts.uuid;
   facts.is_readonly = (info.flags & BTRFS_ROOT_SUBVOL_RDONLY) != 0;
+  facts.created = info.otransid;
+  facts.committed = info.generation;
   return facts;
 }
 

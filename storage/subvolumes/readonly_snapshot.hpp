@@ -18,6 +18,10 @@ struct subvolume_facts {
   std::string origin;
   std::uint64_t changed = 0;  ///< the btrfs transaction id of the last change to the subvolume
   bool is_readonly = false;   ///< the subvolume is read-only
+  std::uint64_t created = 0;  ///< the transaction id of the subvolume's creation
+  /// The last committed transaction that has written the subvolume. Unlike `changed`, this counts
+  /// the synced writes that btrfs has replayed from its log after a power cut.
+  std::uint64_t committed = 0;
 };
 /// Returns the properties of a subvolume, or nothing if the directory is not one.
 std::optional<subvolume_facts> inspect_subvolume(const std::string& directory);

@@ -328,6 +328,24 @@ class OlderBtrfsPool(DisasterTest):
         self.wait_running("db")
         self.assertEqual(self.running_texts(), [newer])
 
+    def test_write_that_btrfs_replays_after_a_power_cut_reaches_the_replica(self):
+        owner = self.start(3)[2]
+        for server in self.cluster.members:
+            self.api.done("POST", f"/1.0/storage-pools?target={server.name}", {"name": "fast", "driver": "btrfs", "config": {"size": "512MiB"}})
+        self.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs"})
+        self.launch("db", owner, {"cluster.replicas": "1", "cluster.replicas.interval": "1H", "boot.autostart": "false"}, "fast")
+        self.wait_until_idle(owner)
+        self.sync("db")
+        newer, image = self.write("db"), f"{owner.dir}/disks/fast.img"
+        run("cp", "--sparse=always", image, f"{image}.copy")  # the write is only in the log, because btrfs commits every 30 s
+        owner.power_off()
+        shutil.move(f"{image}.copy", image)
+        self.cluster.restart(owner)
+        wait_for(lambda: self.asked.muster("replica", "sync", "db").returncode == 0, DEADLINE_S, 0.5)
+        owner.power_off()
+        wait_for(lambda: self.asked.muster("replica", "promote", "db").returncode == 0, DEADLINE_S, 0.5)
+        self.assertEqual(self.text_of("db"), newer)
+
     def test_reset_keeps_the_disk_that_an_operator_has_mounted_for_the_loop_files(self):
         server, = self.start(1)
         os.mkdir(disk := f"{server.dir}.loop-files")

@@ -137,6 +137,8 @@ class Messages:
         shown, told = {one["kind"] for one in problems if one["degrades"]}, {message.kind for message in self.inbox.unresolved()}
         # The message about an outage also reports its failovers, and is resolved when the member is back.
         yield from (f"the status has a problem of the kind {kind}, but no message is open" for kind in shown - told - {"failed_over"})
+        # A message stays open if its problem lasts, but has passed to a restricted project.
+        shown |= {one["kind"] for one in problems if one["fixer"] == "project"}
         yield from (f"the status lacks the problem of the open message {message}" for message in self.inbox.unresolved() if message.kind not in shown)
 
     def unresolved(self):

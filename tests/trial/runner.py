@@ -135,6 +135,11 @@ class Trial:
                 actions.append(action)
             except (NotApplicable, Unavailable) as reason:
                 self.log(f"  {draw.name} is left out: {reason}")
+        for action in [action for action in actions if action.relies_on]:
+            changed = model.roots_of(effect for other in actions if other is not action for effect in other.effects)
+            if action.relies_on & changed or action.relies_on - self.inventory.keys():
+                self.log(f"  {action.name} is left out: another operation changes an object that it relies on")
+                actions.remove(action)
         return actions
 
     def start(self, actions, delays_s):

@@ -43,6 +43,7 @@ class Action:
     may_stop_halfway: bool = False  # the manual says that a failure can leave a part of the effects
     verify: typing.Callable = None  # returns further problems; called after a success without other operations and faults
     afterwards: typing.Callable = None  # called after any outcome, when the objects have been read again
+    relies_on: frozenset = frozenset()  # the action is left out if other operations of its step change these objects
     result: Result = None
     name: str = ""
 

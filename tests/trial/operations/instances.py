@@ -1,7 +1,7 @@
 """Operations on containers, virtual machines, their snapshots, backups and replicas, and profiles."""
 from .. import model
 from ..cluster import ROOT_DISK, SERVICE_PORT
-from ..objects import TENANTS, is_application, is_vm
+from ..objects import TENANTS, is_application, is_vm, volumes_of
 from ..requests import execute, fetch, read
 from ..user import Action, operation
 from ..workload import ADD_FILES
@@ -216,9 +216,12 @@ def rebuild(user):
 def undelete(user, key=None):
     key = key or user.instance("Stopped")
     records, children = user.trial.state[key].records, {child: user.trial.state[child].records for child in user.trial.state.children(key)}
+    volumes = volumes_of(key.project, user.inventory[key].get("expanded_devices", {}))
     user.do(user.delete(key))
+    # muster records a volume that has gone meanwhile as lost, which the model cannot express.
     return user.command(["undelete", key.name, "--project", key.project], model.creates(key, source=records),
-                        *(model.creates(child, source=saved) for child, saved in children.items()))
+                        *(model.creates(child, source=saved) for child, saved in children.items()),
+                        relies_on=frozenset(volumes.keys() & user.inventory.keys()))
 
 
 @operation("snapshot-create", "snapshots", f"POST {INSTANCE}/snapshots", weight=2)

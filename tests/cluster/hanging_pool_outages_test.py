@@ -88,6 +88,9 @@ class PlannedWork(WithSlowPool):
         with self.hanging_on("n2"):
             wait_for(lambda: "does not answer" in member.muster("status").stdout)
             self.api.done("POST", "/1.0/cluster/groups", {"name": "only-n2", "members": ["n2"]})
+            self.api.done("POST", "/1.0/profiles", {"name": "slow", "devices": IN_SLOW_POOL})
+            explain = ("explain", "--dry-run", "--image=tiny", "--profile=slow")  # the scheduler hears of the pool up to two seconds later
+            wait_for(lambda: "its storage pool is not available" in self.cluster[0].muster(*explain).stdout, 30, 0.5)
             empty = {"name": "new", "source": {"type": "none"}, "devices": IN_SLOW_POOL}
             self.assertIn("its storage pool is not available", self.error_of("POST", "/1.0/instances?target=@only-n2", empty))
 

@@ -299,8 +299,11 @@ status remove_btrfs_pool(const pool_request& w) {
     if (auto alone = check_no_strangers(place); !alone) return alone;
   if ((is_linked || is_mounted) && is_own)
     if (auto emptied = empty_pool(w.data_dir, place); !emptied) return emptied;
-  if (is_mounted)
-    if (auto gone = run_program({"umount", place}, mount_time_max); !gone) return gone.error();
+  const auto unmount = [&]() -> status {
+    MUSTER_TRY(run_program({"umount", place}, mount_time_max));
+    return ok();
+  };
+  if (is_mounted) MUSTER_TRY(unmount_when_idle(unmount));
   fs::remove(place, failed);
   if (failed) return fail(errc::refused, "cannot remove " + place + ": " + failed.message());
   if (!is_own || !is_mounted) return ok();

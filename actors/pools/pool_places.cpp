@@ -14,6 +14,7 @@
 #include "storage/owners/pool_mark.hpp"
 #include "storage/owners/provenance.hpp"
 #include "storage/threads/resource_lock.hpp"
+#include "storage/threads/waits.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -285,6 +286,18 @@ bool is_mount_point(const std::string& place) { return storage::is_mounted_on(pl
 std::optional<storage::disk_space> space_of_pool(const std::string& data_dir,
                                                  const std::string& pool) {
   return storage::space_of(pool_place(data_dir, pool));
+}
+
+status unmount_when_idle(const std::function<status()>& unmount) {
+  constexpr std::chrono::seconds busy_time_max(5);
+  auto done = ok();
+  const auto waited =
+      storage::wait_until(std::chrono::steady_clock::now() + busy_time_max, "a busy storage pool",
+                          storage::every(std::chrono::milliseconds(200)), [&] {
+                            done = unmount();
+                            return done.ok();
+                          });
+  return waited ? ok() : done;
 }
 
 }  // namespace muster::keeper

@@ -2,6 +2,7 @@
 #include "actors/reconcile/driver.hpp"
 #include "storage/disk/disk_room.hpp"
 
+#include <functional>
 #include <string>
 
 namespace muster::keeper {
@@ -37,5 +38,8 @@ bool is_mount_point(const std::string& place);
 /// stays. @errors errc::refused if there are instances or volumes; errc::busy if those are
 /// about to be discarded
 status empty_pool(const std::string& data_dir, const std::string& place);
+/// Repeats `unmount` for a few seconds while it fails, because the monitor or the file server of an
+/// instance that was just deleted may still use the pool.
+status unmount_when_idle(const std::function<status()>& unmount);
 
 }  // namespace muster::keeper

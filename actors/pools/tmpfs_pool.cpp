@@ -81,7 +81,11 @@ status remove_tmpfs_pool(const pool_request& w) {
   if (is_mount_point(place)) {
     MUSTER_TRY(check_no_strangers(place));
     MUSTER_TRY(empty_pool(w.data_dir, place));
-    MUSTER_TRY(host::run_program({"umount", place}, memory_time_max));
+    const auto unmount = [&]() -> status {
+      MUSTER_TRY(host::run_program({"umount", place}, memory_time_max));
+      return ok();
+    };
+    MUSTER_TRY(unmount_when_idle(unmount));
   }
   std::error_code failed;
   fs::remove(place, failed);

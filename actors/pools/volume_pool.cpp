@@ -152,8 +152,11 @@ status remove_volume_pool(const storage::volume_driver& of, const pool_request& 
     if (of.shared()) std::filesystem::remove_all(place + "/" + storage::volume_pool_files, failed);
     if (failed) return fail(errc::refused, "Failed to empty " + place + ": " + failed.message());
   }
-  if (pool && !of.shared() && ::umount2(place.c_str(), UMOUNT_NOFOLLOW) != 0)
-    return fail(errc::refused, "Failed to unmount " + place + ": " + std::strerror(errno));
+  if (pool && !of.shared())
+    MUSTER_TRY(unmount_when_idle([&]() -> status {
+      if (::umount2(place.c_str(), UMOUNT_NOFOLLOW) == 0) return ok();
+      return fail(errc::refused, "Failed to unmount " + place + ": " + std::strerror(errno));
+    }));
   ::rmdir(place.c_str());
   return is_own ? of.destroy_pool(volume_source_of(request)) : ok();
 }

@@ -365,6 +365,13 @@ class OlderBtrfsPool(DisasterTest):
         self.reset(server)
         self.assertEqual([line.split()[1] for line in server.run("cat", "/proc/self/mounts").splitlines() if f" {server.dir}/" in line], [disk])
 
+    def test_deletion_waits_for_a_pool_that_is_still_in_use(self):
+        server, = self.start(1)
+        for driver in ("btrfs", "tmpfs"):
+            self.api.done("POST", "/1.0/storage-pools", {"name": driver, "driver": driver, "config": {"size": "512MiB"}})
+            server.run("sh", "-c", f"cd {server.dir}/storage-pools/{driver}; sleep 2 >/dev/null 2>&1 &")
+            self.assertEqual(self.error_of("DELETE", f"/1.0/storage-pools/{driver}"), "")
+
     def test_reset_waits_for_a_pool_that_is_still_in_use(self):
         server, = self.start(1)
         self.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs", "config": {"size": "512MiB"}})

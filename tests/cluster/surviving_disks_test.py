@@ -128,6 +128,22 @@ class Replicas(DisasterTest):
         wait_for(lambda: not os.path.exists(replica), DEADLINE_S, 0.5)
         self.assertEqual({disk: self.text_of(disk) for disk in self.texts}, self.texts)
 
+    def test_replica_from_before_a_move_to_another_project_is_recovered(self):
+        owner = self.cluster[3]
+        text = self.launch("db", owner, REPLICATED)
+        holder, = self.sync("db")
+        self.asked = next(server for server in self.cluster.members if server not in (owner, holder))
+        holder.power_off()
+        self.incus("project", "create", "other", "--config=features.images=false", "--config=features.profiles=false")
+        for line in ("stop -f db", "config unset db cluster.replicas", "move db --target-project other"):
+            self.incus(*line.split())
+        wait_for(lambda: not any(one["replicas"] for one in json.loads(self.muster("replica", "list", "--json"))["instances"]), DEADLINE_S, 0.5)
+        self.rejoin(owner)
+        self.rejoin(holder)
+        self.recover_files(holder)
+        self.muster("replica", "promote", "db", "--project", "other")
+        self.assertEqual(self.api.get("/1.0/instances/db/files?path=/text&project=other").body.decode(), text)
+
     def test_sent_syncs_outlast_a_rejoin_only_while_the_instance_has_no_files(self):
         owner, _ = self.replicate()
         sent, = glob.glob(f"{self.disk_of(owner)}/replicas/*")

@@ -47,13 +47,22 @@ bool is_volume_replica_needed(const state_view& s, member_id self, stored_replic
 result<adopt_replica> adoption_of(const state_view& s, member_id self,
                                   const stored_replica& replica) {
   const auto& records = *replica.records;
-  const auto in = s.find(table::project, {}, records.in.name);
+  // The instance or its volumes may have moved to another project since the records were stored.
+  const auto moved = s.referring<instance>(by_id(table::instance, replica.instance_id));
+  const auto in = !moved.empty() && moved.front().uuid == replica.sync.instance
+                      ? std::optional(object_id{moved.front().head.project.value})
+                      : s.find(table::project, {}, records.in.name);
   const auto pool = s.find(table::storage_pool, {}, replica.pool);
   if (!in || !pool)
     return fail(errc::refused, "Project \"" + records.in.name + "\" or storage pool \"" +
                                    replica.pool + "\" is missing");
   adopt_replica command{records.row, self, records.kept, replica.sync.received_ms};
-  const project_id volume_home = home_of(s, {in->value}, "storage.volumes");
+  const auto volumes = s.all<volume>();
+  const auto home_of_volume = [&](object_id id) {
+    const auto known = std::ranges::find(volumes, id, [](const volume& v) { return v.head.id; });
+    return known == volumes.end() ? home_of(s, {in->value}, "storage.volumes")
+                                  : known->head.project;
+  };
   const auto is_absent = [&](const object& row) {
     const auto* v = std::get_if<volume>(&row);
     return v && std::ranges::count(replica.sync.volumes, v->head.id.value,
@@ -63,9 +72,10 @@ result<adopt_replica> adoption_of(const state_view& s, member_id self,
   const auto relocate = [&](object& row) {
     if (auto* i = std::get_if<instance>(&row)) i->head.project = {in->value};
     if (auto* one = std::get_if<instance_snapshot>(&row)) one->home = {in->value};
-    if (auto* one = std::get_if<volume_snapshot>(&row)) one->home = volume_home;
+    if (auto* one = std::get_if<volume_snapshot>(&row))
+      one->home = home_of_volume(parent_of(row).id);
     if (auto* v = std::get_if<volume>(&row)) {
-      v->head.project = volume_home;
+      v->head.project = home_of_volume(v->head.id);
       v->pool = *pool;
     }
   };
@@ -113,7 +123,12 @@ status adopt_offered_replica(const context& ctx, const caller& by, const stored_
       });
     MUSTER_TRY(record_missing_volumes(ctx, by, unsynced));
   }
-  MUSTER_TRY(ctx.submit(by, *std::move(command)));
+  const auto adopted = ctx.submit(by, *std::move(command));
+  if (!adopted && adopted.error().code == errc::conflict)
+    return fail(errc::conflict, adopted.error().detail +
+                                    ". The replica stays: rename or delete that object, and run "
+                                    "\"incus admin recover\" again");
+  MUSTER_TRY(adopted);
   return instances::claim_store(ctx.server().data_dir(), replica.store, replica.sync.cluster,
                                 replica.sync.instance);
 }

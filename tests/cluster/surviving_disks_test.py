@@ -7,6 +7,7 @@ import signal
 import time
 import unittest
 
+from clients import run_in
 from disasters import DEADLINE_S, REPLICATED, ROLLBACK_KINDS, DisasterTest
 from loopback import wait_for
 
@@ -143,6 +144,21 @@ class Replicas(DisasterTest):
         self.recover_files(holder)
         self.muster("replica", "promote", "db", "--project", "other")
         self.assertEqual(self.api.get("/1.0/instances/db/files?path=/text&project=other").body.decode(), text)
+
+    def test_replica_of_a_deleted_instance_is_recovered_beside_its_namesakes(self):
+        owner, holder = self.replicate()
+        wait_for(lambda: b"first" in holder.run("sh", "-c", f"cat {self.disk_of(holder)}/replicas/*/records | tr -cd a-z").encode(), DEADLINE_S, 1)
+        deleted = self.texts["db"] + self.texts["data", "logs"]
+        holder.power_off()
+        self.incus("delete", "--force", "db")
+        self.incus("storage", "volume", "delete", "data", "logs")
+        self.rejoin(holder)
+        wait_for(lambda: not self.error_of("POST", f"{VOLUMES}?target={holder.name}", {"name": "logs"}), DEADLINE_S, 0.5)
+        namesakes = self.launch("db", owner), self.write_volume("logs")
+        self.recover_files(holder)
+        self.muster("replica", "promote", "db-replica")
+        self.assertEqual(run_in(self.api, "db-replica", "cat", "/text", "/data/text")[1], deleted)
+        self.assertEqual((self.text_of("db"), self.text_of(("data", "logs"))), namesakes)
 
     def test_sent_syncs_outlast_a_rejoin_only_while_the_instance_has_no_files(self):
         owner, _ = self.replicate()

@@ -4,7 +4,7 @@ import contextlib
 from . import uplink
 from .checks import failover, instances, leftovers, messages
 from .objects import KINDS, TENANTS, is_application, is_vm, key_of
-from .operations import applications, cluster, common, vaults
+from .operations import applications, cluster, common, disasters, vaults
 from .user import NotApplicable, User
 
 LIMITS = (  # a kind, a condition, and the number of such objects that two processor cores carry
@@ -91,6 +91,8 @@ def finish(trial):
         for key, shown in trial.inventory.of(kind).items():
             if kind != "member" and not key.parent and not common.is_permanent(key, shown):
                 succeeds(trial, "deletion", lambda: key in trial.state and delete(trial, key))
+        if kind in ("instance", "volume") and "disasters" in trial.plan.features:
+            disasters.delete_offered_replicas(trial)
     if trial.cluster.has_uplink:
         trial.cluster.api.done("DELETE", uplink.URL)
     for server in trial.evacuated & set(trial.cluster.members):

@@ -1,15 +1,20 @@
 #include "actors/workflows/recovery/offered_replicas.hpp"
 
+#include "actors/state/volumes.hpp"
 #include "actors/workflows/recovery/missing_volumes.hpp"
+#include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
 #include "schemas/file_positions.hpp"
 #include "schemas/move_state.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/relations/identities.hpp"
+#include "schemas/relations/references.hpp"
 #include "schemas/volume_replicas.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/owners/pool_mark.hpp"
 
 #include <algorithm>
+#include <functional>
 
 namespace muster::workflows {
 
@@ -41,6 +46,54 @@ bool is_volume_replica_needed(const state_view& s, member_id self, stored_replic
            (has_lost_files(s, v) || awaits_promotion(s, v) || is_recorded_offline(s, v.owner));
   }
   return true;
+}
+
+/// Returns `name` if it is free, and otherwise the first free name of NAME-replica, NAME-replica2
+/// and so on.
+std::string free_name(const std::string& name,
+                      const std::function<bool(const std::string&)>& is_taken) {
+  constexpr std::size_t stem_max = 40;
+  auto next = name;
+  for (int n = 1; is_taken(next); ++n)
+    next = name.substr(0, stem_max) + "-replica" + (n == 1 ? "" : std::to_string(n));
+  return next;
+}
+
+/// Makes the disks of the instance and of its snapshots name a volume by its new name.
+void rename_in_disks(const state_view& s, adopt_replica& command, const std::string& pool,
+                     const std::string& old_name, const std::string& name) {
+  const auto rename = [&](string_map& device) {
+    if (value_in(device, "pool") != pool || volume_in(value_in(device, "source")) != old_name)
+      return false;
+    device["source"].replace(0, old_name.size(), name);
+    return true;
+  };
+  if (auto* i = std::get_if<instance>(&command.value))
+    for (auto [key, device] : expand(s, *i).devices)
+      if (rename(device)) i->devices[key] = device;
+  for (auto& row : command.kept)
+    if (auto* snapshot = std::get_if<instance_snapshot>(&row))
+      for (auto& [key, device] : snapshot->was.devices) rename(device);
+}
+
+/// Renames the instance and the volumes that have no record, if other objects have taken their
+/// names.
+void avoid_taken_names(const state_view& s, const std::string& pool, adopt_replica& command) {
+  const auto rename = [&](object& row) {
+    if (auto* i = std::get_if<instance>(&row); i && !s.get(key_of(row)))
+      i->name = free_name(i->name, [&](const std::string& name) {
+        return s.find(table::instance, i->head.project, name).has_value();
+      });
+    auto* v = std::get_if<volume>(&row);
+    if (v == nullptr || s.get(key_of(row))) return;
+    const auto old_name = v->name;
+    v->name = free_name(old_name, [&](const std::string& name) {
+      return state::find_volume(s, v->head.project, pool, command.on, name).has_value();
+    });
+    if (v->name != old_name) rename_in_disks(s, command, pool, old_name, v->name);
+  };
+  rename(command.value);
+  std::ranges::for_each(command.kept, rename);
 }
 
 /// Returns the command, with the ids that the projects and pools have now.
@@ -86,6 +139,7 @@ result<adopt_replica> adoption_of(const state_view& s, member_id self,
     i->config.erase(destination_key);
   }
   std::ranges::for_each(command.kept, relocate);
+  avoid_taken_names(s, replica.pool, command);
   return command;
 }
 
@@ -123,12 +177,7 @@ status adopt_offered_replica(const context& ctx, const caller& by, const stored_
       });
     MUSTER_TRY(record_missing_volumes(ctx, by, unsynced));
   }
-  const auto adopted = ctx.submit(by, *std::move(command));
-  if (!adopted && adopted.error().code == errc::conflict)
-    return fail(errc::conflict, adopted.error().detail +
-                                    ". The replica stays: rename or delete that object, and run "
-                                    "\"incus admin recover\" again");
-  MUSTER_TRY(adopted);
+  MUSTER_TRY(ctx.submit(by, *std::move(command)));
   return instances::claim_store(ctx.server().data_dir(), replica.store, replica.sync.cluster,
                                 replica.sync.instance);
 }

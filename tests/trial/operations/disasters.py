@@ -3,7 +3,6 @@ import contextlib
 import glob
 import json
 import os
-import pathlib
 import re
 import signal
 import time
@@ -109,17 +108,6 @@ def must_succeed(trial, text, attempt):
     trial.expect("recovery", problems)
 
 
-def replicas_of_deleted_copies(trial):
-    """The next copy from before a failover gets the same name, and muster would then refuse to recover the replica."""
-    names = {key.name for key in trial.inventory.of("instance")}
-    for server in trial.cluster.members:
-        for path in glob.glob(f"{server.root}{server.dir}/storage-pools/*/replicas/i*/records"):
-            with contextlib.suppress(FileNotFoundError):
-                found = re.search(rb"instance-\d+-before-failover(-\d+)?", pathlib.Path(path).read_bytes())
-                if found and not any(name.endswith(found[0].decode()) for name in names):
-                    yield f"{server.name} keeps a replica of the deleted {found[0].decode()}"
-
-
 def prepare_for_rejoin(user):
     """A recovered replica no longer belongs to its application, which the model cannot express. Recovered copies count towards the projects' limits."""
     if user.trial.evacuated or any(shown["status"] != "Created" for shown in user.inventory.of("pool").values()):
@@ -128,7 +116,6 @@ def prepare_for_rejoin(user):
         user.do(applications.delete(user, key))
     for key in [key for key, shown in user.inventory.of("project").items() if "limits.instances" in shown["config"]]:
         user.do(user.update(key, {"config": {"limits.instances": None}}))
-    user.trial.expect("leftovers", lambda: list(replicas_of_deleted_copies(user.trial)))
     time.sleep(RECORD_DELAY_S)
 
 
@@ -143,18 +130,35 @@ def rejoin(trial, server, member):
     server.start().wait_ready(60)
     must_succeed(trial, f"muster join on {server.name}", lambda: (token := member.command("token", server.name, "--replace"))
                  and server.command("join", token.metadata.strip(), "--address", server.address))
+    recover_files(trial, server)
+
+
+def recover_files(trial, server):
     pools = {"pools": [{"name": key.name} for key in trial.inventory.of("pool")]}
     must_succeed(trial, f"the search for files on {server.name}", lambda: send(server.client(), "POST", "/internal/recover/validate", pools))
     must_succeed(trial, f"incus admin recover on {server.name}", lambda: send(server.client(), "POST", "/internal/recover/import", pools))
 
 
 def delete_revived_objects(trial):
-    """A server that joins again also offers the replicas of instances that were deleted while it still had them."""
-    inventory = trial.read_inventory()
+    """A server that joins again also offers the replicas of instances and volumes that were deleted while it still had them."""
     for kind in ("instance", "volume"):
+        inventory = trial.read_inventory()
         for key, shown in inventory.of(kind).items():
-            if shown.get("status") == "Error" and key not in trial.state:
+            awaits_promotion = any("awaits the promotion" in warning["type"] for warning in inventory.warnings_about(key))
+            if (shown.get("status") == "Error" or awaits_promotion) and key not in trial.state:
                 trial.log(f"    deletion of the revived {key} {send(trial.cluster.api, 'DELETE', key.url())}")
+
+
+def delete_offered_replicas(trial):
+    """After a rejoin, muster keeps the replica that an undeleted instance had under its former id, and offers it once the instance is gone."""
+    pools = {"pools": [{"name": key.name} for key in trial.inventory.of("pool")]}
+    for server in trial.cluster.members:
+        found = send(server.client(), "POST", "/internal/recover/validate", pools)
+        if found and found.metadata["UnknownVolumes"] and all(one.get("replica") for one in found.metadata["UnknownVolumes"]):
+            trial.log(f"    {server.name} offers {found.metadata['UnknownVolumes']}")
+            recover_files(trial, server)
+            delete_revived_objects(trial)
+            trial.read_inventory()
 
 
 def start_again(trial, disks):

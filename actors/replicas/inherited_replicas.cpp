@@ -1,6 +1,7 @@
 #include "actors/replicas/inherited_replicas.hpp"
 
 #include "actors/replicas/calls.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/features.hpp"
 #include "schemas/file_positions.hpp"
@@ -9,13 +10,19 @@
 #include "schemas/volume_replicas.hpp"
 #include "storage/instances/replica_records.hpp"
 #include "storage/instances/replica_store.hpp"
+#include "storage/instances/sync_history_files.hpp"
 #include "storage/owners/pool_mark.hpp"
 
 #include <algorithm>
+#include <format>
 
 namespace muster::replicas {
 
 namespace {
+
+/// The instance's former id, and the first and the last number of the latest syncs that it had
+/// under that id.
+constexpr const char* former_syncs_key = "volatile.healing.former_syncs";
 
 std::optional<instance> instance_of_sync(const state_view& s, object_id id,
                                          const instances::sync_manifest& sync) {
@@ -48,17 +55,37 @@ bool may_claim(const context& ctx, const acting_member& me,
   if (i && i->owner == me.self)  // the instance has come to this member after that sync
     return replica.sync.of.generation < i->generation && has_own_files(*me.view, *i);
   if (i) return offer_to_owner(ctx, *me.view, *i, replica.sync).ok();
-  // An instance whose replicas were turned off has got a new id from its recovery.
-  for (const auto& other : me.view->referring<instance>(by_uuid(replica.sync.instance)))
-    if (replica.instance_id && replica_policy_of(*me.view, other).count == 0 &&
-        has_own_files(*me.view, other))
-      return true;
+  if (is_contained_in_recovered_instance(*me.view, replica)) return true;
   return std::ranges::any_of(replica.sync.volumes, [&](const instances::synced_volume& v) {
     return replica_on(*me.view, {v.id}, me.self).has_value();
   });
 }
 
 }  // namespace
+
+bool is_contained_in_recovered_instance(const state_view& s,
+                                        const instances::stored_replica& replica) {
+  const auto rows = s.referring<instance>(by_uuid(replica.sync.instance));
+  if (rows.empty() || !has_own_files(s, rows.front())) return false;
+  std::vector<std::uint64_t> noted;
+  for (const auto& word : units::list(value_in(rows.front().config, former_syncs_key)))
+    noted.push_back(units::number(word).value_or(0));
+  const auto volumes = s.all<volume>();
+  const auto has_files = [&](const instances::synced_volume& synced) {
+    const auto v = std::ranges::find(volumes, synced.uuid, &volume::uuid);
+    return v != volumes.end() && check_not_held(s, *v).ok();
+  };
+  return noted.size() == 3 && noted[0] == replica.instance_id.value &&
+         noted[1] <= replica.sync.number && replica.sync.number <= noted[2] &&
+         std::ranges::all_of(replica.sync.volumes, has_files);
+}
+
+void note_former_syncs(instance& recovered, object_id former, const std::string& directory) {
+  const auto history = instances::load_sync_history(directory, former, 0);
+  if (!history || history->ranges.empty()) return;  // such a replica then stays
+  recovered.config[former_syncs_key] = std::format(
+      "{},{},{}", former.value, history->ranges.back().first, history->ranges.back().last);
+}
 
 void claim_inherited_replicas(const context& ctx) {
   const auto& data_dir = ctx.server().data_dir();

@@ -1,10 +1,18 @@
 #pragma once
 #include "actors/replicas/context.hpp"
+#include "storage/instances/replica_records.hpp"
 
 /// Decides about the replicas that the cluster's records do not account for: those that this server
 /// had before it joined again, and those from a time that the records have lost.
 namespace muster::replicas {
 
+/// Records in `recovered` which syncs its files in `directory` contain, before the instance gets
+/// another id than `former`. A replica under the former id can then be recognized as obsolete.
+void note_former_syncs(instance& recovered, object_id former, const std::string& directory);
+/// Returns whether the instance has got a new id since the sync, with files and volumes that
+/// contain that sync.
+bool is_contained_in_recovered_instance(const state_view& s,
+                                        const instances::stored_replica& replica);
 /// Takes over the replicas from before this server joined again, as far as the records expect them
 /// on this member, or their instance's owner does not need them. The others stay untouched, and
 /// `incus admin recover` offers them.

@@ -26,6 +26,13 @@ storage::shared_map<member_id, bool>& silent_replica_members() {
   return all;
 }
 
+/// The members that have lately answered with errors for too long. Further starts ask them only
+/// once.
+storage::shared_map<member_id, bool>& unready_replica_members() {
+  static storage::shared_map<member_id, bool> all(std::chrono::seconds(20));
+  return all;
+}
+
 /// Returns the generation of the instance's files on this member, or nothing without such files.
 std::optional<std::uint64_t> generation_on_disk(const std::string& directory, const instance& i) {
   const auto who = instances::load_container_identity(directory);
@@ -167,9 +174,10 @@ result<std::vector<member_id>> compare_reachable_replicas(const context& ctx, co
     for (const auto on : *compared) std::erase(left, on);
     std::erase_if(asked, [&](const member& m) {
       if (std::ranges::contains(*compared, m.id())) return true;
-      const bool is_silent = is_overdue || !ctx.online().contains(m.id());
+      const bool is_silent = !ctx.online().contains(m.id());
       if (is_silent) silent_replica_members().put(m.id(), true);
-      return is_silent || has_timed_out;
+      if (is_overdue) unready_replica_members().put(m.id(), true);
+      return is_silent || has_timed_out || unready_replica_members().get(m.id());
     });
     if (!asked.empty()) storage::pause(std::chrono::milliseconds(100), "the pool of a replica");
   }

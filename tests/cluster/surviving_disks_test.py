@@ -2,6 +2,7 @@
 import glob
 import json
 import os
+import pathlib
 import shutil
 import signal
 import time
@@ -159,6 +160,25 @@ class Replicas(DisasterTest):
         self.muster("replica", "promote", "db-replica")
         self.assertEqual(run_in(self.api, "db-replica", "cat", "/text", "/data/text")[1], deleted)
         self.assertEqual((self.text_of("db"), self.text_of(("data", "logs"))), namesakes)
+
+    def test_later_replica_stays_and_is_named_if_its_instance_was_recovered_from_an_older_disk(self):
+        owner = self.cluster[3]
+        self.launch("db", owner)
+        put_back = self.copy_disks(owner, self.disk_of(owner))
+        self.incus("config", "set", "db", "cluster.replicas=1")
+        newer = self.write("db")
+        holder, = self.sync("db")
+        self.asked = next(server for server in self.cluster.members if server not in (owner, holder))
+        put_back()
+        self.rejoin(owner)
+        holder.power_off()
+        self.incus("delete", "--force", "db")
+        self.recover_files(owner)
+        self.rejoin(holder)
+        time.sleep(MAINTENANCE_S)
+        refusal = holder.unix().ask("POST", "/internal/recover/import", {"pools": [{"name": "data"}]}).json["error"]
+        self.assertRegex(refusal, 'replicas/i.* from before the instance "db" was recovered')
+        self.assertEqual([pathlib.Path(path).read_text() for path in glob.glob(f"{self.disk_of(holder)}/replicas/*/own/**/text", recursive=True)], [newer])
 
     def test_sent_syncs_outlast_a_rejoin_only_while_the_instance_has_no_files(self):
         owner, _ = self.replicate()

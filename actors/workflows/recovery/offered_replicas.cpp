@@ -1,7 +1,9 @@
 #include "actors/workflows/recovery/offered_replicas.hpp"
 
+#include "actors/replicas/inherited_replicas.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/recovery/missing_volumes.hpp"
+#include "schemas/basic/quotes.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/features.hpp"
 #include "schemas/file_positions.hpp"
@@ -31,7 +33,14 @@ bool is_instance_replica_needed(const state_view& s, member_id self, stored_repl
   const auto rows = s.referring<instance>(by_uuid(replica.sync.instance));
   if (rows.empty()) return true;
   const auto& i = rows.front();
-  if (i.head.id != replica.instance_id || std::ranges::count(i.holders, self) != 0) return false;
+  if (i.head.id != replica.instance_id) {
+    if (replicas::is_contained_in_recovered_instance(s, replica)) return false;
+    replica.records =
+        fail(errc::conflict, "it is a replica from before the instance " + in_quotes(i.name) +
+                                 " was recovered or undeleted, and may have other writes");
+    return true;
+  }
+  if (std::ranges::count(i.holders, self) != 0) return false;
   if (!replica.records) replica.records = instances::replica_records_of(s, i);
   return i.status == instance_status::error || has_lost_files(s, i) ||
          is_recorded_offline(s, i.owner);
@@ -122,6 +131,15 @@ result<adopt_replica> adoption_of(const state_view& s, member_id self,
                                    &instances::synced_volume::id) == 0;
   };
   std::erase_if(command.kept, is_absent);
+  const auto has_lost_its_id = [&](const object& row) {
+    return std::ranges::any_of(volumes, [&](const volume& v) {
+      return table_of(row) == table::volume && v.head.id == head_of(row).id &&
+             v.head.created_ms != head_of(row).created_ms;
+    });
+  };
+  if (has_lost_its_id(command.value) || std::ranges::any_of(command.kept, has_lost_its_id))
+    return fail(errc::conflict, "another storage volume has got the id of a volume in " +
+                                    replica.store + ": copy its files by hand");
   const auto relocate = [&](object& row) {
     if (auto* i = std::get_if<instance>(&row)) i->head.project = {in->value};
     if (auto* one = std::get_if<instance_snapshot>(&row)) one->home = {in->value};
@@ -165,9 +183,10 @@ status adopt_offered_replica(const context& ctx, const caller& by, const stored_
   auto command = adoption_of(*s, ctx.server().self(), replica);
   MUSTER_TRY(command);
   // The files themselves may have been recovered by the same request.
-  if (auto again = replica;
-      replica.instance_id && !is_instance_replica_needed(*s, ctx.server().self(), again))
-    return ok();
+  if (auto again = replica; replica.instance_id) {
+    if (!is_instance_replica_needed(*s, ctx.server().self(), again)) return ok();
+    MUSTER_TRY(again.records);
+  }
   if (auto* i = std::get_if<instance>(&command->value); i && !s->get(key_of(*i))) {
     auto unsynced = *i;
     for (const auto& row : command->kept)

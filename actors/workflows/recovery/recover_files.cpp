@@ -2,6 +2,7 @@
 
 #include "actors/instances/recovery/recovery_lock.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
+#include "actors/replicas/inherited_replicas.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/volume_owners.hpp"
 #include "actors/workflows/recovery/accepted_files.hpp"
@@ -225,6 +226,8 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
     const auto& old = replaced.front();
     i.generation = old.generation + 1;
     i.carried = old.carried == 0 ? old.generation : old.carried;
+  } else if (supports(s, feature::surviving_disks)) {
+    replicas::note_former_syncs(i, before, lost.folder);
   }
   MUSTER_TRY(record_missing_volumes(ctx, by, i));
   release_other_volumes(ctx, s, lost, replaced, i);

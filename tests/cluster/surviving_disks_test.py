@@ -169,10 +169,11 @@ class Replicas(DisasterTest):
         newer = self.write("db")
         holder, = self.sync("db")
         self.asked = next(server for server in self.cluster.members if server not in (owner, holder))
+        holder.power_off()
+        self.incus("config", "unset", "db", "cluster.replicas")  # an instance without replicas gets a new id from its recovery
+        wait_for(lambda: not any(one["replicas"] for one in json.loads(self.muster("replica", "list", "--json"))["instances"]), DEADLINE_S, 0.5)
         put_back()
         self.rejoin(owner)
-        holder.power_off()
-        self.incus("delete", "--force", "db")
         self.recover_files(owner)
         self.rejoin(holder)
         time.sleep(MAINTENANCE_S)

@@ -1,11 +1,15 @@
 #include "storage/instances/sync_history_files.hpp"
 
+#include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/container_files.hpp"
 #include "storage/instances/position_files.hpp"
 #include "storage/threads/resource_lock.hpp"
 
+#include <cerrno>
 #include <charconv>
+#include <cstring>
+#include <fcntl.h>
 #include <filesystem>
 #include <random>
 #include <utility>
@@ -80,16 +84,23 @@ status forget_sync_history(const std::string& directory) {
 result<std::uint64_t> next_sync_number(const std::string& directory, object_id of,
                                        const file_lineage& files, std::uint64_t above) {
   static const auto this_run = random_sync_bits();
-  const auto history = change_sync_history(directory, of, files.generation, [&](sync_history& h) {
+  // A move to another pool can replace the directory at any time. A history that begins in the new
+  // directory must outrank the replicas of the former generation.
+  const storage::descriptor opened(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (opened.fd < 0)
+    return fail(errc::not_found, "cannot open " + directory + ": " + std::strerror(errno));
+  const auto same = "/proc/self/fd/" + std::to_string(opened.fd);
+  const auto who = load_container_identity(same);
+  const auto generation = std::max(files.generation, who ? who->generation : 0);
+  const auto history = change_sync_history(same, of, generation, [&](sync_history& h) {
     if (h.run == this_run && !h.ranges.empty() && h.ranges.back().tree == files.tree &&
         h.ranges.back().last >= above)
       return;
     // A sync to another member may be under way with the next number of the last range.
     if (std::exchange(h.run, this_run) == this_run && !h.ranges.empty()) ++h.ranges.back().last;
-    begin_sync_range(h, files.tree, std::max(above, last_sync_number(directory)),
-                     random_sync_bits());
+    begin_sync_range(h, files.tree, std::max(above, last_sync_number(same)), random_sync_bits());
   });
-  MUSTER_TRY(history);
+  MUSTER_TRY(history.context("Failed to number a sync in " + directory));
   return history->ranges.back().last + 1;
 }
 

@@ -1,8 +1,10 @@
-#include "storage/instances/trash.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/pools/volumes/volume_files.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "state_world.hpp"
+#include "storage/data_layout.hpp"
+#include "storage/instances/sync_history_files.hpp"
+#include "storage/instances/trash.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/owners/provenance.hpp"
 
@@ -10,7 +12,6 @@
 #include <filesystem>
 #include <sys/wait.h>
 #include <unistd.h>
-#include "storage/data_layout.hpp"
 
 using namespace muster;
 namespace fs = std::filesystem;
@@ -158,6 +159,18 @@ BOOST_AUTO_TEST_CASE(received_volume_is_no_longer_marked_as_incoming_once_its_re
   BOOST_TEST(!arrival().empty());
   volumes::own(k.at("v"));
   BOOST_TEST(arrival().empty());
+}
+
+BOOST_FIXTURE_TEST_CASE(sync_from_before_a_move_to_another_pool_leaves_the_replicas_outranked,
+                        instance_directory_fixture) {
+  const instances::file_lineage before{row.generation, ""};
+  const instances::file_lineage moved{row.generation + 1, ""};
+  BOOST_REQUIRE(
+      instances::store_container_identity(directory, {"u", row.uuid, moved.generation}).ok());
+  BOOST_REQUIRE(instances::next_sync_number(directory, row.head.id, before, 0).ok());
+  const auto history = instances::load_sync_history(directory, row.head.id, moved.generation);
+  BOOST_REQUIRE(history.ok());
+  BOOST_TEST(includes_sync(*history, moved, {{3}, before, instances::first_counted_sync}));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

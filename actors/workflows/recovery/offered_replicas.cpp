@@ -77,9 +77,11 @@ void rename_in_disks(const state_view& s, adopt_replica& command, const std::str
     device["source"].replace(0, old_name.size(), name);
     return true;
   };
-  if (auto* i = std::get_if<instance>(&command.value))
-    for (auto [key, device] : expand(s, *i).devices)
+  if (auto* i = std::get_if<instance>(&command.value)) {
+    auto devices = expand(s, *i).devices;
+    for (auto& [key, device] : devices)
       if (rename(device)) i->devices[key] = device;
+  }
   for (auto& row : command.kept)
     if (auto* snapshot = std::get_if<instance_snapshot>(&row))
       for (auto& [key, device] : snapshot->was.devices) rename(device);

@@ -43,6 +43,7 @@ class Trial:
         self.reserved_names = set()  # the names of the objects that the current step creates
         self.evacuated = set()  # the servers that the operator has taken out of service
         self.unchecked = set()  # the objects that have changed since their last check
+        self.last_seen = {}  # the instances before the step; a rollout can rename a replica that has just failed over
         self.promised = {}  # see failover.promised_failovers
         self.recreatable = set()  # the instances whose users have allowed a failover that starts from the image
         self.dns_servers, self.pending_side_effects, self.incomplete_vms = set(), set(), set()
@@ -88,6 +89,7 @@ class Trial:
     def run_step(self, draws):
         self.step_number += 1
         self.reserved_names, self.promised, self.recreatable = set(), {}, self.recreatable & self.inventory.keys()
+        self.last_seen = dict(self.inventory.of("instance"))
         self.failovers.step_starts()
         self.log(f"step {self.step_number}: {' '.join(map(str, draws))}")
         self.messages.step_starts(draws)
@@ -272,7 +274,7 @@ class Trial:
     def apply_failovers(self, state):
         for instance, _, lost_since, _ in self.failovers.recent:
             if lost_since is not None:
-                attached = volumes_of(instance.project, self.inventory.get(instance, {}).get("expanded_devices", {}))
+                attached = volumes_of(instance.project, self.inventory.get(instance, self.last_seen.get(instance, {})).get("expanded_devices", {}))
                 state.lose_writes(instance, max(lost_since, self.promised.get(instance, 0)), attached)
             elif instance in self.recreatable and instance in state:
                 state.change(instance, records=model.Records(), has_failed_over=True)

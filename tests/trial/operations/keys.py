@@ -52,5 +52,5 @@ def set_network_keys(user):
 @operation("instance-add-tmpfs", "", f"PUT {INSTANCE}")
 def add_tmpfs(user):
     require_current_release(user)
-    disk = {"type": "disk", "source": "tmpfs:", "path": "/scratch", "size": "4MiB", "initial.mode": "0700", "attached": user.choose("true", "false")}
-    return user.update(user.container(), {"devices": {"scratch": disk}})
+    disk = {"type": "disk", "source": "tmpfs:", "path": "/memory", "size": "4MiB", "initial.mode": "0700", "attached": user.choose("true", "false")}
+    return user.update(user.container(), {"devices": {"memory": disk}})

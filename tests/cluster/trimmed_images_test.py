@@ -25,6 +25,7 @@ class TrimmedImages(Holding):
         self.assertEqual(self.run_in("copy", "cat", "/root/file"), "of-source\n")
 
     def test_start_fetches_an_image_that_is_neither_unpacked_nor_stored(self):
+        self.launch("keeper", "n1")  # otherwise the image's copy on n1 is surplus, and may be deleted
         self.launch("c1", "n2")
         self.write_file("c1")
         self.stop("c1")

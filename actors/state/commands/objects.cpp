@@ -137,6 +137,17 @@ status check_snapshot_is_with_volume(transaction& tx, const object& row) {
                                   "\": it was moved to another member meanwhile. Try again");
 }
 
+/// Refuses a new backup whose file was written on a member that no longer has the instance. The
+/// record would name a file that the new owner does not have.
+status check_backup_is_with_instance(transaction& tx, const object& row) {
+  if (table_of(row) != table::backup || tx.level() < levels::seventh) return ok();
+  const auto parent = parent_of(row);
+  const auto of = tx.row<instance>(parent.project, parent.id);
+  if (!of || !tx.asked_member() || of->owner == tx.asked_member()) return ok();
+  return fail(errc::changed, "Cannot create a backup of instance \"" + of->name +
+                                 "\": it was moved to another member meanwhile. Try again");
+}
+
 /// The command says how long it lives: one clock judges when that is over, the log's.
 void set_end(transaction& tx, token& t) {
   if (tx.level() >= levels::second && t.expires_ms != 0 && t.expires_ms < tx.stamp_ms())
@@ -146,6 +157,7 @@ void set_end(transaction& tx, token& t) {
 }  // namespace
 
 outcome handle(transaction& tx, const requestor& who, const create_object& b) {
+  if (auto here = check_backup_is_with_instance(tx, b.value); !here) return refuse(here.error());
   return create_record(tx, who, b.value, device_source::request);
 }
 

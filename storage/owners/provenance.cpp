@@ -147,7 +147,10 @@ bool is_created_here(const std::string& data_dir, const std::string& directory,
 
 void remove_provenance(const std::string& data_dir, const std::string& directory) {
   std::error_code failed;
-  fs::remove(provenance_path(data_dir, directory), failed);
+  if (!fs::remove(provenance_path(data_dir, directory), failed)) return;
+  // A file that a power cut brings back would let the cleanup delete a directory that is kept.
+  warn_on_error(sync_directory(data_dir + paths::provenance),
+                "Failed to remove the provenance of " + directory + " durably");
 }
 
 void record_legacy_provenance(const std::string& data_dir,

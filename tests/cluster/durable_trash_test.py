@@ -1,6 +1,7 @@
 """Tests that a power cut cannot undo a deletion or empty a record in a pool whose disk is not the disk of the data directory."""
 import os
 import pathlib
+import time
 import unittest
 
 from hosts import Hosts, run
@@ -53,6 +54,15 @@ class DurableTrash(unittest.TestCase):
         self.delete_and_cut_power("/1.0/storage-pools/p/volumes/custom/data")
         self.assertEqual(os.listdir(f"{self.disk.mount_point}/custom"), [])
         self.assert_pool_is_cleaned_up()
+
+    def test_provenance_of_a_deleted_volume_stays_deleted(self):
+        self.disk = Disk(f"{self.server.dir}/begun", f"{self.cluster.folder}/begun.img", 1)
+        self.server.power_cycle()
+        self.cluster.api.done("POST", "/1.0/storage-pools/p/volumes/custom", {"name": "data"})
+        provenance, = pathlib.Path(self.disk.mount_point).glob("*-*-*-*-*")
+        time.sleep(3)  # the upkeep notes the volume's record, which syncs the same directory
+        self.delete_and_cut_power("/1.0/storage-pools/p/volumes/custom/data")
+        self.assertFalse(provenance.exists())
 
 
 if __name__ == "__main__":

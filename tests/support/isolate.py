@@ -32,6 +32,7 @@ END
 # Without the host's /run, the test cannot reach the host's systemd.
 SET_UP_RUN = """
 mount -t tmpfs -o mode=755 tmpfs /run
+mount -t tmpfs tmpfs /dev/shm  # faketime names its semaphore after its PID, which repeats in other PID namespaces
 mkdir -m 1777 /run/lock
 """
 # liblxc creates cgroups below that of PID 1, and in cgroup v2 only the root may have both processes and children.

@@ -132,7 +132,7 @@ class Syncs(ReplicaCluster):
         def stored() -> dict[str, int]:
             return {path: os.stat(path).st_ctime_ns for m in ("n1", on) for path in glob.glob(f"{self.pool_of(m)}/replicas/{self.place('quiet')}/*")}
         # The first sync changes the instance's record, and the next maintenance of the replica copies that record.
-        time.sleep(12)
+        time.sleep(25)  # the maintenance runs every 20 s
         before = stored()
         for _ in range(6):
             self.assertEqual(self.next_sync("quiet")["interval_ms"], 1000)

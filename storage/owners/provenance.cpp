@@ -147,10 +147,11 @@ bool is_created_here(const std::string& data_dir, const std::string& directory,
 
 void remove_provenance(const std::string& data_dir, const std::string& directory) {
   std::error_code failed;
-  if (!fs::remove(provenance_path(data_dir, directory), failed)) return;
-  // A file that a power cut brings back would let the cleanup delete a directory that is kept.
-  warn_on_error(sync_directory(data_dir + paths::provenance),
-                "Failed to remove the provenance of " + directory + " durably");
+  if (!fs::remove(provenance_path(data_dir, directory), failed) && !failed) return;
+  // If a power cut brought the file back, the cleanup could delete a directory that must be kept.
+  const auto removed = failed ? status(fail(errc::refused, failed.message()))
+                              : sync_directory(data_dir + paths::provenance);
+  warn_on_error(removed, "Failed to remove the provenance file of " + directory);
 }
 
 void record_legacy_provenance(const std::string& data_dir,

@@ -142,9 +142,9 @@ status check_snapshot_is_with_volume(transaction& tx, const object& row) {
 status check_backup_is_with_instance(transaction& tx, const object& row) {
   if (table_of(row) != table::backup || tx.level() < levels::seventh) return ok();
   const auto parent = parent_of(row);
-  const auto of = tx.row<instance>(parent.project, parent.id);
-  if (!of || !tx.asked_member() || of->owner == tx.asked_member()) return ok();
-  return fail(errc::changed, "Cannot create a backup of instance \"" + of->name +
+  const auto source = tx.row<instance>(parent.project, parent.id);
+  if (!source || !tx.asked_member() || source->owner == tx.asked_member()) return ok();
+  return fail(errc::changed, "Cannot create a backup of instance \"" + source->name +
                                  "\": it was moved to another member meanwhile. Try again");
 }
 

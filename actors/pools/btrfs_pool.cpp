@@ -1,4 +1,5 @@
 #include "actors/host/process/process.hpp"
+#include "actors/host/volume_drivers/common/backing_files.hpp"
 #include "actors/host/volume_drivers/common/file_system_options.hpp"
 #include "actors/pools/btrfs_health.hpp"
 #include "actors/pools/pool_driver.hpp"
@@ -307,9 +308,8 @@ status remove_btrfs_pool(const pool_request& w) {
   fs::remove(place, failed);
   if (failed) return fail(errc::refused, "cannot remove " + place + ": " + failed.message());
   if (!is_own || !is_mounted) return ok();
-  if (source == file_of(w)) {
-    fs::remove(source, failed);
-  } else if (w.before && fs::is_block_file(source, failed)) {
+  if (source == file_of(w)) return host::remove_loop_file(source);
+  if (w.before && fs::is_block_file(source, failed)) {
     auto wiped = run_program({"wipefs", "-q", "-a", source}, mount_time_max);
     if (!wiped) return wiped.error();
   }

@@ -1,4 +1,4 @@
-"""Tests that a power cut cannot undo a deletion or empty a record in a pool whose disk is not the disk of the data directory."""
+"""Tests that a power cut cannot undo a deletion or empty a record. The affected files are on a disk of their own."""
 import os
 import pathlib
 import time
@@ -63,6 +63,14 @@ class DurableTrash(unittest.TestCase):
         time.sleep(3)  # the upkeep notes the volume's record, which syncs the same directory
         self.delete_and_cut_power("/1.0/storage-pools/p/volumes/custom/data")
         self.assertFalse(provenance.exists())
+
+    def test_file_of_a_deleted_pool_stays_deleted(self):
+        self.disk = Disk(f"{self.server.dir}/disks", f"{self.cluster.folder}/disks.img", 2)
+        self.server.power_cycle()
+        self.cluster.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs", "config": {"size": "512MiB"}})
+        self.assertEqual(os.listdir(self.disk.mount_point), ["fast.img"])
+        self.delete_and_cut_power("/1.0/storage-pools/fast")
+        self.assertEqual(os.listdir(self.disk.mount_point), [])
 
 
 if __name__ == "__main__":

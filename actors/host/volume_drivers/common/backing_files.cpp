@@ -9,6 +9,7 @@
 #include <cstring>
 #include <filesystem>
 #include <sys/stat.h>
+#include <unistd.h>
 
 namespace muster::host {
 
@@ -24,6 +25,12 @@ status resize_loop_file(const std::string& path, std::uint64_t bytes) {
       ::open(path.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
   if (file.fd < 0 || ::ftruncate(file.fd, static_cast<off_t>(bytes)) != 0 || ::fsync(file.fd) != 0)
     return fail(errc::refused, "Failed to resize " + path + ": " + std::strerror(errno));
+  return storage::sync_directory(fs::path(path).parent_path());
+}
+
+status remove_loop_file(const std::string& path) {
+  if (::unlink(path.c_str()) != 0)
+    return fail(errc::refused, "Failed to remove " + path + ": " + std::strerror(errno));
   return storage::sync_directory(fs::path(path).parent_path());
 }
 

@@ -6,6 +6,8 @@ namespace muster::host {
 
 /// Creates or enlarges a sparse file.
 status resize_loop_file(const std::string& path, std::uint64_t bytes);
+/// Removes the file so that a power cut cannot bring it back.
+status remove_loop_file(const std::string& path);
 /// Returns the configured size, or else that of the existing file, or else a fifth of the free
 /// space within bounds.
 std::string loop_file_size(const storage::pool_source& source);

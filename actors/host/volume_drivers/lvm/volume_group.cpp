@@ -7,7 +7,6 @@
 #include "storage/disk/sha256.hpp"
 
 #include <algorithm>
-#include <cstring>
 #include <sstream>
 #include <unistd.h>
 
@@ -209,8 +208,7 @@ status destroy_group(const parsed_source& from) {
   if (!done || !from.is_file) return done;
   const auto loop = loop_device_of(from.text);
   MUSTER_TRY(loop ? run_util_linux({"losetup", "--detach", *loop}) : loop);
-  if (::unlink(from.text.c_str()) == 0) return ok();
-  return fail(errc::refused, "Failed to remove " + from.text + ": " + std::strerror(errno));
+  return host::remove_loop_file(from.text);
 }
 
 }  // namespace

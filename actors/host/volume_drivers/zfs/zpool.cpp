@@ -303,9 +303,7 @@ status destroy_pool(const storage::pool_source& source) {
   }
   MUSTER_TRY(run({"zpool", "destroy", from->dataset}));
   // A device is not wiped, because its name may by now refer to another disk.
-  if (from->is == parsed_source::kind::file && ::unlink(from->text.c_str()) != 0)
-    return fail(errc::refused, "Failed to remove " + from->text + ": " + std::strerror(errno));
-  return ok();
+  return from->is == parsed_source::kind::file ? host::remove_loop_file(from->text) : ok();
 }
 
 bool is_suspended(const storage::pool_source& source) {

@@ -18,14 +18,9 @@ std::string shutdown_mark(const std::string& data_dir) {
 
 }  // namespace
 
-std::string current_boot() {
-  const auto id = storage::read_file("/proc/sys/kernel/random/boot_id", 64);
-  return (id ? *id : "") + instances::mark_of(1).value_or(instances::process_mark{}).since;
-}
-
 status mark_shutdown_begun(const std::string& data_dir) {
   ::mkdir((data_dir + paths::maintenance).c_str(), 0700);
-  return storage::write_passing_file(shutdown_mark(data_dir), current_boot());
+  return storage::write_passing_file(shutdown_mark(data_dir), instances::current_boot());
 }
 
 void mark_shutdown_finished(const std::string& data_dir) {
@@ -36,7 +31,8 @@ bool is_shutdown_unfinished(const std::string& data_dir) {
   constexpr std::time_t age_s_max = 1500;
   const auto boot = storage::read_file(shutdown_mark(data_dir));
   struct stat mark{};
-  return boot && *boot == current_boot() && ::stat(shutdown_mark(data_dir).c_str(), &mark) == 0 &&
+  return boot && *boot == instances::current_boot() &&
+         ::stat(shutdown_mark(data_dir).c_str(), &mark) == 0 &&
          std::time(nullptr) - mark.st_mtime < age_s_max;
 }
 

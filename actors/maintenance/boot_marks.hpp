@@ -4,10 +4,6 @@
 /// What a restarted daemon has to know about the current boot of its server.
 namespace muster::maintenance {
 
-/// Identifies the server's current boot. The start time of init also changes if the server is
-/// itself a container.
-std::string current_boot();
-
 status mark_shutdown_begun(const std::string& data_dir);
 void mark_shutdown_finished(const std::string& data_dir);
 /// Returns whether a shutdown of the cluster began in this boot, in the last 25 minutes, and has

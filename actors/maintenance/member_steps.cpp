@@ -9,6 +9,7 @@
 #include "schemas/intent.hpp"
 #include "schemas/witnesses.hpp"
 #include "storage/data_layout.hpp"
+#include "storage/instances/container_files.hpp"
 
 #include <unistd.h>
 
@@ -88,13 +89,13 @@ status member_steps::run_command(const member& me, maintenance_plan& plan) const
   if (code && !*code) return fail(errc::busy, "the command is running");
   if (!code || **code != 0) return command_failure(command, code, plan);
   const bool is_due = plan.reboots || ::access("/run/reboot-required", F_OK) == 0;
-  plan.turn.boot = is_due && !plan.reboot_command.empty() ? current_boot() : "";
+  plan.turn.boot = is_due && !plan.reboot_command.empty() ? instances::current_boot() : "";
   return ok();
 }
 
 status member_steps::reboot(const member& me, maintenance_plan& plan) const {
   constexpr int signal_code_base = 128;
-  if (plan.turn.boot != current_boot()) return ok();
+  if (plan.turn.boot != instances::current_boot()) return ok();
   // Another member may have failed while the command ran.
   MUSTER_TRY(check_can_spare(ctx_, *ctx_.server().local_view(), me));
   const auto command = command_of(ctx_, plan);
@@ -110,7 +111,7 @@ status member_steps::advance(const state_view& s, maintenance_plan& plan) {
   const auto me = s.row<member>({}, {plan.turn.on.value}).value_or(member{});
   const bool disrupts =
       plan.turn.step == maintenance_step::command ||
-      (plan.turn.step == maintenance_step::reboot && plan.turn.boot == current_boot());
+      (plan.turn.step == maintenance_step::reboot && plan.turn.boot == instances::current_boot());
   if (disrupts && !me.is_witness && me.state != member_state::evacuated) {
     plan.turn.step = maintenance_step::check;
     operation_run_.clear();

@@ -187,6 +187,7 @@ saving_outcome repository::save(const box::restic& shown, const saved_backup& wh
                          tag_of("of", of_.uuid),
                          tag_of("volumes", std::to_string(what.volumes.size()))};
   if (!what.attempt.empty()) words.push_back(tag_of("attempt", what.attempt));
+  if (!what.boot.empty()) words.push_back(tag_of("boot", what.boot));
   for (const auto& v : what.volumes) words.push_back(tag_of("volume", v.origin + "/" + v.shown));
   for (const auto& pattern : excluded)
     words.push_back(std::string("--exclude=") + box::restic_files + pattern);
@@ -270,7 +271,7 @@ result<std::vector<saved_backup>> repository::list() const {
     all.push_back({one.text("id"), node::ms_of_rfc3339(one.text("time")).value_or(0),
                    one.text("hostname"), tags["name"], tags["member"], tags["cluster"],
                    tags["vault"], std::move(volumes), tags.contains("volumes"), tags["of"],
-                   tags["attempt"]});
+                   tags["attempt"], tags["boot"]});
   }
   std::stable_sort(all.begin(), all.end(),
                    [](const auto& a, const auto& b) { return a.time_ms > b.time_ms; });

@@ -32,6 +32,9 @@ struct saved_backup {
   bool lists_volumes = true;
   std::string vault_uuid{};
   std::string attempt{};  ///< see `attempt_name`; empty in backups of earlier releases
+  /// Identifies the boot of the owner and the lineage of the files. Empty in the backup of a
+  /// replica, and in backups of earlier releases.
+  std::string boot{};
 };
 
 struct saving_outcome {
@@ -58,8 +61,9 @@ public:
   /// @param shown the files to expose to restic
   /// @param what the backup's metadata, without an id; a time of 0 means the current time
   /// @param excluded patterns of the paths to leave out of the backup
-  /// @param parent set if the files include disk parts: the backup that has the content of the
-  /// placeholders, or empty
+  /// @param parent the backup that has the content of the placeholders of disk parts. If it is
+  /// empty, restic reads all files. If it is not set, restic skips the files whose metadata is the
+  /// same as in the newest backup.
   [[nodiscard]] saving_outcome save(const box::restic& shown, const saved_backup& what,
                                     const std::vector<std::string>& excluded = {},
                                     const std::optional<std::string>& parent = {}) const;

@@ -19,6 +19,7 @@
 #include "schemas/volume_replicas.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
+#include "storage/instances/container_files.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/instances/vm_files.hpp"
 #include "storage/sizes/counted_folder.hpp"
@@ -275,6 +276,17 @@ bool is_saved_in_parts(const context& ctx, const state_view& s, const saved_reco
          std::ranges::none_of(of.volumes, [](const auto& v) { return v.row.content.empty(); });
 }
 
+/// Returns whether restic may skip the files whose metadata is the same as in the newest backup. A
+/// power cut can keep a file's new content and lose its new modification time, because fdatasync
+/// does not write that time.
+result<bool> can_trust_timestamps(const repository& repo, const saved_backup& next) {
+  if (next.boot.empty()) return false;
+  const auto all = repo.list();
+  MUSTER_TRY(all);
+  const auto newest = std::ranges::find(*all, next.of, &saved_backup::of);
+  return newest != all->end() && newest->boot == next.boot;
+}
+
 result<saving_outcome> save_subject(const context& ctx, const vault_job& job, const vault& v,
                                     const row_key& what, std::uint64_t after_ms) {
   MUSTER_TRY(job.check());
@@ -334,8 +346,15 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
   saved_backup label{{}, files.time_ms, it->name, it->shown, owner, cluster_of(s), {}};
   if (i) label.volumes = files.record.contained();
   label.attempt = attempt_name(job.id(), ctx.server().self());
-  auto out = repo.save(files.shown, label, files.record.excluded_in_backup(),
-                       files.chain ? std::optional(files.chain->parent) : std::nullopt);
+  if (const auto row = s.get(what); row && it->owner == ctx.server().self())
+    label.boot = instances::current_boot() + " " + lineage_of(*row);
+  auto parent = files.chain ? std::optional(files.chain->parent) : std::nullopt;
+  if (!parent) {
+    const auto skips_files = can_trust_timestamps(repo, label);
+    MUSTER_TRY(skips_files);
+    if (!*skips_files) parent.emplace();
+  }
+  auto out = repo.save(files.shown, label, files.record.excluded_in_backup(), parent);
   fault_point("vault.after_restic");
   if (const auto linked = files.chain ? files.chain->advance(out) : ok(); !linked)
     ctx.log("warning", "The next backup of " + it->shown +

@@ -166,6 +166,8 @@ std::optional<process_mark> mark_of(pid_t pid) {
   return process_mark{pid, fields[19]};
 }
 
+std::string current_boot() { return boot_id() + "\n" + mark_of(1).value_or(process_mark{}).since; }
+
 pid_t parent_of(pid_t pid) {
   const auto fields = stat_of(pid);
   return fields.size() < 2 ? 0 : static_cast<pid_t>(std::atoi(fields[1].c_str()));

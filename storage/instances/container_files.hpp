@@ -50,6 +50,9 @@ struct process_mark {
 };
 /// None: there is no such process, or it has ended and nobody has waited for it.
 std::optional<process_mark> mark_of(pid_t pid);
+/// Identifies the server's current boot. The start time of init also changes if the server is
+/// itself a container.
+std::string current_boot();
 pid_t parent_of(pid_t pid);
 /// The first process that it has started.
 std::optional<process_mark> child_of(pid_t parent);

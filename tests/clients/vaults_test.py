@@ -1,6 +1,7 @@
 """Tests `muster vault` with restic, real containers, and an sshd on loopback."""
 import glob
 import json
+import mmap
 import os
 import re
 import shutil
@@ -285,6 +286,27 @@ class Losses(unittest.TestCase):
                             f"add rule ip t c tcp dport {c[2].port} tcp flags == syn reject with tcp reset")
             self.assertRegex(c.vault("run", "nas"), "Backed up default/c1 on n[12]")
             self.assertEqual(c[0].unix().get("/1.0/cluster/members/n3").metadata["status"], "Online")
+
+    def test_write_whose_timestamp_a_power_cut_has_lost_is_backed_up(self) -> None:
+        """The test writes to the pool's image, so the file gets new content and keeps its inode."""
+        old, new = os.urandom(4096).hex().encode(), os.urandom(4096).hex().encode()
+        with VaultHosts(1) as c:
+            c.incus("storage", "create", "fast", "btrfs", "size=400MiB")
+            c.incus("storage", "volume", "create", "fast", "data")
+            files = c[0].run("sh", "-c", f"echo {c[0].dir}/storage-pools/fast/custom/*/files").strip()
+            c[0].run("sh", "-ec", f"cd {files}; touch table; chattr +C table; printf {old.decode()} >>table; sync -f .")  # without checksums
+            c.create("nas")
+            for _ in range(2):
+                c.vault("run", "nas")
+            self.assertIn("parent", json.loads(c.restic("nas", "snapshots", "--json", "--tag=name=default/fast/data"))[-1])
+            c[0].power_off()
+            with open(f"{c[0].dir}/disks/fast.img", "r+b") as image, mmap.mmap(image.fileno(), 0) as blocks:
+                at = blocks.find(old)
+                blocks[at:at + len(old)] = new
+            c.restart(c[0])
+            wait_for(lambda: c[0].run("cat", f"{files}/table", check=False) == new.decode(), 60, 0.2)
+            c.vault("run", "nas")
+            self.assertEqual(c.restic("nas", "dump", "--tag=name=default/fast/data", "latest", "/volumes/fast/data/table"), new.decode())
 
     def test_interrupted_creation_is_reported_and_can_be_repeated(self) -> None:
         with VaultCluster(1) as c:

@@ -15,13 +15,14 @@
 
 #include <algorithm>
 #include <format>
+#include <ranges>
 
 namespace muster::replicas {
 
 namespace {
 
-/// The instance's former id, and the first and the last number of the latest syncs that it had
-/// under that id.
+/// The instance's former id, and the first and the last number of each of the latest ranges of
+/// syncs that it had under that id.
 constexpr const char* former_syncs_key = "volatile.healing.former_syncs";
 
 std::optional<instance> instance_of_sync(const state_view& s, object_id id,
@@ -75,16 +76,21 @@ bool is_contained_in_recovered_instance(const state_view& s,
     const auto v = std::ranges::find(volumes, synced.uuid, &volume::uuid);
     return v != volumes.end() && check_not_held(s, *v).ok();
   };
-  return noted.size() == 3 && noted[0] == replica.instance_id.value &&
-         noted[1] <= replica.sync.number && replica.sync.number <= noted[2] &&
+  bool has_sync = false;
+  for (std::size_t n = 1; n + 1 < noted.size(); n += 2)
+    has_sync = has_sync || (noted[n] <= replica.sync.number && replica.sync.number <= noted[n + 1]);
+  return has_sync && noted[0] == replica.instance_id.value &&
          std::ranges::all_of(replica.sync.volumes, has_files);
 }
 
 void note_former_syncs(instance& recovered, object_id former, const std::string& directory) {
   const auto history = instances::load_sync_history(directory, former, 0);
   if (!history || history->ranges.empty()) return;  // such a replica then stays
-  recovered.config[former_syncs_key] = std::format(
-      "{},{},{}", former.value, history->ranges.back().first, history->ranges.back().last);
+  constexpr int noted_ranges_max = 8;
+  auto& text = recovered.config[former_syncs_key] = std::to_string(former.value);
+  for (const auto& range :
+       history->ranges | std::views::reverse | std::views::take(noted_ranges_max))
+    text += std::format(",{},{}", range.first, range.last);
 }
 
 void claim_inherited_replicas(const context& ctx) {

@@ -2,6 +2,7 @@
 
 #include "actors/replicas/replica_tracker.hpp"
 #include "actors/replicas/stored_replicas.hpp"
+#include "schemas/basic/wall_clock.hpp"
 #include "schemas/features.hpp"
 #include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
@@ -116,6 +117,22 @@ result<std::vector<member_id>> compare_replicas_on(const context& ctx, const ins
   return all;
 }
 
+/// Checks that no replica member has a newer replica or later files.
+status check_nothing_newer_noted(const context& ctx, const instance& i) {
+  MUSTER_TRY(compare_reachable_replicas(ctx, i));
+  if (position_of(*ctx.server().local_view(), i).value_or(file_position{}).newer_replicas.empty())
+    return ok();
+  return fail(errc::refused, "the instance already waits for a newer state: see \"muster status\"");
+}
+
+/// Returns whether the instance may have run since the sync of a replica that its starts have not
+/// been compared with.
+bool may_have_run_since(const state_view& s, const instance& i,
+                        const instances::reported_replica& replica) {
+  return check_nothing_held(s, i).ok() &&
+         (i.wanted != power::stopped || i.head.modified_ms + replica.age_ms > wall_ms());
+}
+
 }  // namespace
 
 instances::position_access position_access_of(const context& ctx) {
@@ -137,8 +154,13 @@ status compare_replica(const context& ctx, const instance& i, member_id on,
   if (!generation) return fail(errc::not_found, "the instance's files are not on this member");
   const auto history = instances::load_sync_history(directory, i.head.id, *generation);
   MUSTER_TRY(history);
-  const bool has_diverged =
-      history->unverified.contains(on) || ctx.drivers().processes->pid_of(i.head.id) != 0;
+  const bool is_unexpected = replica && !std::ranges::contains(i.holders, on);
+  // The member that has sent such a replica may have later files, which take precedence.
+  if (is_unexpected && replica->of.generation > std::max(*generation, i.generation))
+    MUSTER_TRY(check_nothing_newer_noted(ctx, i));
+  const bool has_diverged = history->unverified.contains(on) ||
+                            ctx.drivers().processes->pid_of(i.head.id) != 0 ||
+                            (is_unexpected && may_have_run_since(*s, i, *replica));
   if (!replica)
     MUSTER_TRY(
         check_no_later_files(ctx, *s, i, on, std::max(*generation, i.generation), has_diverged));
@@ -149,7 +171,7 @@ status compare_replica(const context& ctx, const instance& i, member_id on,
   if (!is_newer && history->unverified.contains(on))
     MUSTER_TRY(instances::change_sync_history(directory, i.head.id, *generation,
                                               [on](auto& next) { next.unverified.erase(on); }));
-  if (is_newer != was_newer) {
+  if (is_newer != was_newer || (is_newer && has_diverged && !recorded.has_diverged)) {
     MUSTER_TRY(ctx.submit(
         internal_caller("replica"),
         note_newer_replica{key_of(i), lineage_of(i), on, has_diverged,

@@ -22,6 +22,7 @@
 #include "storage/driver_volumes/volumes.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/instances/confirmations.hpp"
+#include "storage/instances/replica_claims.hpp"
 #include "storage/instances/replica_records.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/instances/stream_plan.hpp"
@@ -85,6 +86,10 @@ result<std::string> store_for(const context& ctx, const instance& i, const std::
   const auto store = instances::replica_store(data_dir, pool, i.head.id);
   const auto info = ctx.server().local_view()->only<cluster>().value_or(cluster{});
   MUSTER_TRY(instances::claim_store(data_dir, store, info.uuid, i.uuid));
+  std::vector<std::uint64_t> attached;
+  for (const auto& v : volumes_of(*ctx.server().local_view(), i))
+    attached.push_back(v.row.head.id.value);
+  MUSTER_TRY(instances::note_replica_claim(data_dir, i.uuid, attached));
   return store;
 }
 
@@ -444,6 +449,7 @@ void maintain_replicas(const context& ctx) {
     }
   }
   maintain_volume_replicas(ctx);
+  instances::prune_unused_claims(data_dir);
 }
 
 }  // namespace muster::replicas

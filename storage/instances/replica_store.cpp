@@ -1,11 +1,13 @@
 #include "storage/instances/replica_store.hpp"
 
+#include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/driver_volumes/anchors.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/arrivals.hpp"
 #include "storage/instances/container_files.hpp"
+#include "storage/instances/replica_claims.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/owners/provenance.hpp"
 #include "storage/subvolumes/readonly_snapshot.hpp"
@@ -29,6 +31,21 @@ constexpr std::size_t note_bytes_max = 1U << 20;
 bool ownership_file_has(const std::string& whose, const std::string& key,
                         const std::string& value) {
   return ("\n" + whose).find("\n" + key + ": " + value + "\n") != std::string::npos;
+}
+
+/// Returns the UUID of the instance from the text of an ownership file.
+std::string instance_in_ownership_file(const std::string& whose) {
+  constexpr std::string_view key = "\ninstance: ";
+  const auto at = whose.find(key);
+  if (at == std::string::npos) return {};
+  return whose.substr(at + key.size(), whose.find('\n', at + 1) - at - key.size());
+}
+
+/// Returns the id of the volume that the store keeps without its instance, or 0.
+std::uint64_t kept_volume_id(const std::string& store) {
+  const auto name = std::filesystem::path(store).filename().string();
+  if (!is_kept_volume_store(name)) return 0;
+  return units::number(name.substr(1, name.find('-') - 1)).value_or(0);
 }
 
 }  // namespace
@@ -72,12 +89,15 @@ bool is_base_of_a_replica(const std::string& data_dir, const std::string& image)
 status claim_store(const std::string& data_dir, const std::string& store,
                    const std::string& cluster, const std::string& instance) {
   const auto text = "cluster: " + cluster + "\nlife: " + storage::lineage_id_of(data_dir) +
-                    "\ninstance: " + instance + "\n";
+                    "\ninstance: " + instance + "\nnoted: true\n";
   const auto before = storage::read_file(store + ownership_file_name);
-  if (before && *before == text) return ok();
   if (before && (!ownership_file_has(*before, "cluster", cluster) ||
                  !ownership_file_has(*before, "instance", instance)))
     return fail(errc::refused, store + " holds the replica of another instance: move it away");
+  const auto kept = kept_volume_id(store);
+  MUSTER_TRY(note_replica_claim(data_dir, instance,
+                                kept == 0 ? std::vector<std::uint64_t>{} : std::vector{kept}));
+  if (before && *before == text) return ok();
   constexpr mode_t ours = 0700;
   std::error_code failed;
   std::filesystem::create_directories(store, failed);
@@ -90,7 +110,20 @@ bool is_own_store(const std::string& data_dir, const std::string& store,
                   const std::string& cluster) {
   const auto text = storage::read_file(store + ownership_file_name);
   return text && ownership_file_has(*text, "life", storage::lineage_id_of(data_dir)) &&
-         (cluster.empty() || ownership_file_has(*text, "cluster", cluster));
+         (cluster.empty() || ownership_file_has(*text, "cluster", cluster)) &&
+         (!ownership_file_has(*text, "noted", "true") ||  // from an earlier release
+          has_replica_claim(data_dir, instance_in_ownership_file(*text), kept_volume_id(store)));
+}
+
+void prune_unused_claims(const std::string& data_dir) {
+  std::set<std::string> stored;
+  std::error_code none;
+  for (const auto& pool : storage::own_pools(data_dir))
+    for (const auto& entry :
+         std::filesystem::directory_iterator(replicas_directory(data_dir, pool), none))
+      if (const auto text = storage::read_file(entry.path().string() + ownership_file_name))
+        stored.insert(instance_in_ownership_file(*text));
+  prune_replica_claims(data_dir, stored);
 }
 
 bool is_store_without_replica(const std::string& store, const std::string& cluster) {

@@ -50,6 +50,8 @@ status claim_store(const std::string& data_dir, const std::string& store,
 /// @param cluster the cluster that the directory must belong to; if empty, any cluster is accepted
 bool is_own_store(const std::string& data_dir, const std::string& store,
                   const std::string& cluster = {});
+/// Deletes the notes of the replicas that this server no longer has: see replica_claims.hpp.
+void prune_unused_claims(const std::string& data_dir);
 /// Returns whether the directory was made for `cluster`, and has no sync that could be promoted or
 /// completed locally: only what an owner has sent, or what a first sync or a move has left.
 bool is_store_without_replica(const std::string& store, const std::string& cluster);

@@ -9,7 +9,7 @@ import tempfile
 from ..cluster import PUBLIC_LINK, PUBLIC_LINK_6
 
 # The member's own state, and the files that the manual says are kept for a time.
-KEPT_FILES = re.compile(r"(raft|state|before-(reset|recover|repair)[-0-9]*|maintenance|vault-cache|(.*/)?trash)(/|$)")
+KEPT_FILES = re.compile(r"(raft|state|before-(reset|recover|repair)[-0-9]*|maintenance|vault-cache|begun/replicas|(.*/)?trash)(/|$)")
 PERMANENT_FILES = {
     "applied", "clock", "cluster.crt", "cluster.key", "data-dir", "guard", "identity", "incus.pid", "number", "running-clock", "server.crt", "server.key",
     "kvm-has-worked", "members", "set-back", "unix.socket", "begun/old-ones-are-noted", "begun/recorded-index",

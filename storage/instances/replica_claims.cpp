@@ -1,0 +1,61 @@
+#include "storage/instances/replica_claims.hpp"
+
+#include "storage/data_layout.hpp"
+#include "storage/identity.hpp"
+#include "storage/threads/resource_lock.hpp"
+
+#include <chrono>
+#include <filesystem>
+#include <format>
+
+namespace muster::instances {
+
+namespace {
+
+std::string claims_directory(const std::string& data_dir) {
+  return data_dir + paths::provenance + "/replicas";
+}
+
+std::string claim_path(const std::string& data_dir, const std::string& instance) {
+  return claims_directory(data_dir) + "/of-" + instance;
+}
+
+std::string claim_line(std::uint64_t volume) { return std::format("volume {}\n", volume); }
+
+}  // namespace
+
+status note_replica_claim(const std::string& data_dir, const std::string& instance,
+                          const std::vector<std::uint64_t>& volumes) {
+  const auto path = claim_path(data_dir, instance);
+  const storage::resource_lock alone(storage::lock_kind::record_file, path,
+                                     storage::brief_lock_timeout);
+  MUSTER_TRY(alone);
+  const auto before = storage::read_file(path);
+  auto text = before ? *before : std::string{};
+  for (const auto id : volumes)
+    if (!text.contains(claim_line(id))) text += claim_line(id);
+  if (before && *before == text) return ok();
+  std::error_code reported_by_the_write;
+  if (std::filesystem::create_directories(claims_directory(data_dir), reported_by_the_write))
+    MUSTER_TRY(storage::sync_directory(data_dir + paths::provenance));
+  return storage::write_file_durably(path, text);
+}
+
+bool has_replica_claim(const std::string& data_dir, const std::string& instance,
+                       std::uint64_t volume) {
+  const auto text = storage::read_file(claim_path(data_dir, instance));
+  return text && (volume == 0 || text->contains(claim_line(volume)));
+}
+
+void prune_replica_claims(const std::string& data_dir, const std::set<std::string>& stored) {
+  std::set<std::string> wanted;
+  for (const auto& instance : stored) wanted.insert(claim_path(data_dir, instance));
+  const auto oldest_kept = std::filesystem::file_time_type::clock::now() - std::chrono::hours(1);
+  std::error_code tried_again_later;
+  for (const auto& entry :
+       std::filesystem::directory_iterator(claims_directory(data_dir), tried_again_later))
+    if (!wanted.contains(entry.path()) && entry.last_write_time(tried_again_later) < oldest_kept)
+      std::filesystem::remove(entry.path(), tried_again_later);
+}
+
+}  // namespace muster::instances

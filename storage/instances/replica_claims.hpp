@@ -1,0 +1,25 @@
+#pragma once
+#include "schemas/basic/result.hpp"
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+/// Notes in the data directory whose replicas this server has accepted. A rollback of the cluster's
+/// records also removes the later notes, while a pool on another disk keeps the replicas. A replica
+/// without a note may be the only copy of its data, although no record asks for it.
+namespace muster::instances {
+
+/// Notes durably that this server stores replicas of the instance, and of these volumes.
+/// @param instance the instance's UUID
+status note_replica_claim(const std::string& data_dir, const std::string& instance,
+                          const std::vector<std::uint64_t>& volumes);
+/// @param volume the id of a volume that must be noted too, or 0
+bool has_replica_claim(const std::string& data_dir, const std::string& instance,
+                       std::uint64_t volume);
+/// Deletes the notes of the instances that are not in `stored`. Keeps the notes of the last hour,
+/// because a note is written before the directory of its replica is created.
+void prune_replica_claims(const std::string& data_dir, const std::set<std::string>& stored);
+
+}  // namespace muster::instances

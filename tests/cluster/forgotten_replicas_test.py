@@ -1,0 +1,70 @@
+"""Tests replicas from a time that the cluster's records have lost, while the replica member's pool has kept them."""
+import glob
+import os
+import time
+import unittest
+
+from disasters import DEADLINE_S, REPLICATED, DisasterTest
+from loopback import wait_for
+
+MAINTENANCE_S = 25
+
+
+class ForgottenReplicas(DisasterTest):
+    def setUp(self):
+        self.owner, self.holder = self.start(2)
+
+    def copy_all_but_the_replicas(self):
+        return self.copy_servers({self.owner: [self.owner.dir, self.disk_of(self.owner)], self.holder: [self.holder.dir]})
+
+    def boot_from(self, put_back):
+        """The owner gives the lost ids to other objects before the replica member returns."""
+        put_back()
+        for replica in glob.glob(f"{self.disk_of(self.holder)}/replicas/*"):
+            os.utime(replica, (time.time() - 3600,) * 2)
+        self.owner.power_on()
+        for number in range(8):
+            self.incus("profile", "create", f"later-{number}")
+        self.holder.power_on()
+        time.sleep(MAINTENANCE_S)
+
+    def test_instance_waits_for_the_replica_that_it_got_after_the_copy(self):
+        self.launch("db", self.owner)
+        put_back = self.copy_all_but_the_replicas()
+        self.incus("config", "set", "db", "cluster.replicas=1")
+        newer = self.write("db")
+        self.sync("db")
+        self.boot_from(put_back)
+        self.wait_problem("replica_is_newer")
+        self.act("db", "stop")
+        wait_for(lambda: self.asked.muster("replica", "promote", "db").returncode == 0, DEADLINE_S, 0.5)
+        self.assertEqual(self.text_of("db"), newer)
+
+    def test_replica_of_an_instance_that_was_created_after_the_copy_is_offered(self):
+        put_back = self.copy_all_but_the_replicas()
+        text = self.launch("db", self.owner, REPLICATED)
+        self.sync("db")
+        wait_for(lambda: glob.glob(f"{self.disk_of(self.holder)}/replicas/*/records"), DEADLINE_S, 0.5)
+        self.boot_from(put_back)
+        self.assertIn("replica of instance default/db", self.wait_problem("files_unlisted")["cause"])
+        self.recover_files(self.holder)
+        self.muster("replica", "promote", "db")
+        self.assertEqual(self.text_of("db"), text)
+
+    def test_replica_of_a_volume_that_was_created_and_detached_after_the_copy_stays(self):
+        self.launch("db", self.owner, REPLICATED)
+        self.sync("db")
+        put_back = self.copy_all_but_the_replicas()
+        self.create_volume("logs", self.owner)
+        self.incus("storage", "volume", "attach", "data", "logs", "db", "logs", "/data")
+        self.sync("db")
+        self.incus("config", "device", "remove", "db", "logs")
+        self.sync("db")
+        records, = wait_for(lambda: glob.glob(f"{self.disk_of(self.holder)}/replicas/v*/records"), DEADLINE_S, 0.5)
+        self.boot_from(put_back)
+        self.assertIn("logs", self.wait_problem("files_unlisted")["cause"])
+        self.assertTrue(os.path.exists(records))
+
+
+if __name__ == "__main__":
+    unittest.main()

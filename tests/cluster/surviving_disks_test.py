@@ -118,6 +118,38 @@ class Replicas(DisasterTest):
             self.incus("start", name)
             self.assertEqual(self.incus("exec", name, "--", "cat", "/text", "/data/text"), texts)
 
+    def abandon_files(self):
+        """Lets "db" continue from its replica, while n4 joins again with later files."""
+        self.cluster[3].power_off()
+        self.rejoin(self.cluster[3])
+        wait_for(lambda: self.asked.muster("replica", "promote", "db").returncode == 0, DEADLINE_S, 0.5)
+
+    def test_copy_keeps_its_own_volume_if_its_recovery_is_repeated(self):
+        self.launch("db", self.cluster[3], REPLICATED, volume="logs")
+        self.create_volume("logs-before-failover", self.cluster[2])
+        self.sync("db")
+        later = self.write("db") + self.write_volume("logs")
+        self.abandon_files()
+        self.incus("project", "set", "default", "limits.instances=1")
+        wait_for(lambda: "Reached maximum" in self.cluster[3].unix().ask("POST", "/internal/recover/import", {"pools": [{"name": "data"}]}).json["error"],
+                 DEADLINE_S, 0.5)
+        self.incus("project", "unset", "default", "limits.instances")
+        self.recover_files(self.cluster[3])
+        self.incus("start", "db-before-failover-2")
+        self.assertEqual(self.incus("exec", "db-before-failover-2", "--", "cat", "/text", "/data/text"), later)
+
+    def test_copies_of_volumes_with_long_names_stay_apart(self):
+        first, second = ("customer-billing-shard-in-the-central-region-of-europe-" + end for end in ("data", "wal"))
+        self.launch("db", self.cluster[3], REPLICATED, volume=first)
+        self.create_volume(second, self.cluster[3])
+        self.incus("storage", "volume", "attach", "data", second, "db", "wal", "/wal")
+        self.sync("db")
+        later = self.write_volume(first) + self.write_volume(second)
+        self.abandon_files()
+        self.recover_files(self.cluster[3])
+        self.incus("start", "db-before-failover")
+        self.assertEqual(self.incus("exec", "db-before-failover", "--", "cat", "/data/text", "/wal/text"), later)
+
     def test_replica_that_was_turned_off_goes_after_both_servers_have_joined_again(self):
         owner, holder = self.replicate()
         replica, = glob.glob(f"{self.disk_of(holder)}/replicas/*")
@@ -177,6 +209,7 @@ class Replicas(DisasterTest):
         self.recover_files(owner)
         self.rejoin(holder)
         time.sleep(MAINTENANCE_S)
+        wait_for(lambda: any("replica in " in one["cause"] for one in self.problems("files_unlisted")), DEADLINE_S, 0.5)
         refusal = holder.unix().ask("POST", "/internal/recover/import", {"pools": [{"name": "data"}]}).json["error"]
         self.assertRegex(refusal, 'replicas/i.* from before the instance "db" was recovered')
         self.assertEqual([pathlib.Path(path).read_text() for path in glob.glob(f"{self.disk_of(holder)}/replicas/*/own/**/text", recursive=True)], [newer])

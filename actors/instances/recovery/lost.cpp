@@ -1,12 +1,10 @@
 #include "actors/instances/recovery/lost.hpp"
 
+#include "actors/instances/recovery/copy_names.hpp"
 #include "actors/instances/recovery/file_comparison.hpp"
-#include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/state/volume_owners.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
-#include "schemas/basic/limits.hpp"
-#include "schemas/expanded.hpp"
 #include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
@@ -30,7 +28,6 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
-#include <ranges>
 #include <set>
 #include <sys/stat.h>
 
@@ -40,7 +37,6 @@ namespace fs = std::filesystem;
 
 namespace {
 
-constexpr const char* failover_suffix = "-before-failover";
 constexpr const char* branch_infix = ".of-lost-move-";
 
 /// Its snapshots and backups.
@@ -110,118 +106,6 @@ void remove_link(const std::string& data_dir, const lost_one& lost) {
   std::error_code none;
   if (fs::read_symlink(link, none) == "../storage-pools/" + lost.pool + "/containers/" + name)
     fs::remove(link, none);
-}
-
-/// What went on has the name.
-std::string name_apart(const std::string& name, const std::string& suffix) {
-  return name.substr(0, limits::name_bytes_max - 1 - suffix.size()) + suffix;
-}
-
-/// Its number is that of the volume that went on.
-void set_apart(volume& v, const std::string& suffix) {
-  v.name = name_apart(v.name, suffix);
-  v.head.id = {};
-}
-
-/// Name, uuid and addresses are those of the instance that went on.
-void set_apart(instance& i, const std::string& suffix) {
-  i.name = name_apart(i.name, suffix);
-  const auto fresh = storage::read_file("/proc/sys/kernel/random/uuid");
-  i.uuid = fresh ? fresh->substr(0, fresh->find('\n')) : "";
-  for (auto& [name, device] : i.devices)
-    for (const char* key : {"hwaddr", "ipv4.address", "ipv6.address"}) device.erase(key);
-  std::erase_if(i.config, [](const auto& item) {
-    return state::volatile_scope_of(item.first) == state::volatile_scope::instance_only;
-  });
-}
-
-/// Returns whether the volume has been in use on another member since this record of it was stored,
-/// as after a failover.
-bool has_successor(const state_view& s, const volume& was) {
-  const auto now = s.row<volume>(was.head.project, was.head.id);
-  return now && !has_lost_files(s, *now) && now->head.created_ms == was.head.created_ms &&
-         now->owner != was.owner && now->uuid != was.uuid &&
-         now->head.modified_ms > was.head.modified_ms;
-}
-
-/// Returns whether the instance has continued from other files since it had these: after a
-/// failover, or in a part of the records that was lost.
-bool has_failed_over(const state_view& s, const lost_one& found) {
-  const auto* was = std::get_if<instance>(&found.was.row);
-  return was && std::ranges::any_of(s.referring<instance>(by_uuid(was->uuid)), [&](const auto& i) {
-           return i.head.id == was->head.id && i.status != instance_status::error &&
-                  !has_lost_files(s, i) &&
-                  (std::ranges::contains(i.lost, found.who.generation) ||
-                   (found.who.generation < i.generation && i.status != instance_status::creating));
-         });
-}
-
-/// Makes the disks of an instance and of its snapshots name their volumes with `suffix`.
-std::vector<volume_key> redirect_volumes(const state_view& s, last_record& of,
-                                         const std::string& suffix) {
-  const auto redirect = [&](string_map& device) -> std::optional<volume_key> {
-    const auto pool = value_in(device, "pool");
-    const auto source = value_in(device, "source");
-    if (pool.empty() || source.empty()) return std::nullopt;
-    const auto end = std::min(source.find('/'), source.size());  // a subdirectory follows
-    const auto name = name_apart(source.substr(0, end), suffix);
-    device["source"] = name + source.substr(end);
-    return volume_key{pool, name};
-  };
-  std::vector<volume_key> all;
-  auto& i = std::get<instance>(of.row);
-  auto devices = expand(s, i).devices;
-  for (auto& [name, device] : devices)
-    if (auto v = redirect(device)) {
-      all.push_back(*std::move(v));
-      i.devices[name] = device;
-    }
-  // A restored snapshot must not attach the volumes of the instance that has continued.
-  for (auto& snapshot : of.kept)
-    for (auto& [name, device] : std::get<instance_snapshot>(snapshot).was.devices) redirect(device);
-  return all;
-}
-
-/// Adds `suffix` to the names of the instances and volumes that have continued from other files.
-std::vector<lost_one> with_copies_apart(const state_view& s, std::vector<lost_one> all,
-                                        const std::string& suffix) {
-  std::vector<volume_key> of_branches;
-  for (auto& one : all) {
-    const bool is_branch = is_branch_set_aside(one);
-    if (!is_branch && !has_failed_over(s, one)) continue;
-    set_apart(std::get<instance>(one.was.row), suffix);
-    for (auto& key : redirect_volumes(s, one.was, suffix))
-      if (is_branch) of_branches.push_back(std::move(key));
-  }
-  // Under its old name, a move of the instance to this member would attach the outdated copy.
-  for (auto& one : all) {
-    auto* v = std::get_if<volume>(&one.was.row);
-    const auto names_volume = [&](const volume_key& key) {
-      return key.pool == one.pool && key.name == name_apart(v->name, suffix);
-    };
-    if (v && (has_successor(s, *v) || std::ranges::any_of(of_branches, names_volume)))
-      set_apart(*v, suffix);
-  }
-  return all;
-}
-
-/// Returns whether a copy in `renamed` has got the name of a record, or of other files in `found`.
-bool has_taken_name(const state_view& s, const std::vector<lost_one>& found,
-                    const std::vector<lost_one>& renamed) {
-  for (const auto& [before, copy] : std::views::zip(found, renamed)) {
-    const auto& row = copy.was.row;
-    const std::string name(name_of(row));
-    if (name == name_of(before.was.row)) continue;
-    const project_id in{s.find(table::project, {}, copy.was.in.name).value_or(object_id{}).value};
-    const bool is_recorded = table_of(row) == table::instance
-                                 ? s.find(table::instance, in, name).has_value()
-                                 : !state::volumes_named(s, in, copy.pool, name).empty();
-    if (is_recorded || std::ranges::any_of(found, [&](const lost_one& other) {
-          return inventory_title(other.was.in, other.was.row) == inventory_title(copy.was.in, row);
-        }))
-      return true;
-  }
-  return false;
 }
 
 std::vector<std::string> pool_names(const state_view& s) {
@@ -322,14 +206,7 @@ std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir
                         storage::shared_pool_at(directory.parent_path());
     return has_record(s, container_of_name(name), who, is_own);
   };
-  const auto found = find_stored_objects(data_dir, pool_names(s), is_known);
-  // One suffix for all copies keeps each instance together with its volumes.
-  constexpr int suffixes_max = 100;
-  for (int n = 1;; ++n) {
-    auto all =
-        with_copies_apart(s, found, failover_suffix + (n == 1 ? "" : "-" + std::to_string(n)));
-    if (n == suffixes_max || !has_taken_name(s, found, all)) return all;
-  }
+  return with_copies_apart(s, find_stored_objects(data_dir, pool_names(s), is_known));
 }
 
 std::vector<unusable_directory> find_unusable(const state_view& s, const std::string& data_dir) {
@@ -514,6 +391,7 @@ status take_up(const lost_one& lost, const container& next) {
   ::unlink((to + lost_name).c_str());  // if it was kept after a failover, it is not any more
   ::unlink((to + moved_name).c_str());
   ::unlink((to + unreplicated_name).c_str());
+  forget_copy_suffix(to);
   if (is_in_data_dir) return ok();
   remove_link(next.data_dir, lost);
   std::error_code none;

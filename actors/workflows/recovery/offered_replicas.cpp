@@ -99,7 +99,11 @@ void avoid_taken_names(const state_view& s, const std::string& pool, adopt_repli
     if (v == nullptr || s.get(key_of(row))) return;
     const auto old_name = v->name;
     v->name = free_name(old_name, [&](const std::string& name) {
-      return state::find_volume(s, v->head.project, pool, command.on, name).has_value();
+      const auto has_name = [&](const object& other) {
+        return &other != &row && table_of(other) == table::volume && name_of(other) == name;
+      };
+      return state::find_volume(s, v->head.project, pool, command.on, name).has_value() ||
+             std::ranges::any_of(command.kept, has_name);
     });
     if (v->name != old_name) rename_in_disks(s, command, pool, old_name, v->name);
   };

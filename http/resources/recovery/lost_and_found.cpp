@@ -1,3 +1,4 @@
+#include "actors/instances/recovery/copy_names.hpp"
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/node/node.hpp"
 #include "actors/pools/pool_places.hpp"
@@ -10,6 +11,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <map>
 #include <set>
 
 /// `incus admin recover`: instances and volumes of this member whose records are gone, as after a
@@ -99,6 +101,34 @@ response validate(api& a, const request& r, const state_view& s) {
   return sync(w.end_object().take());
 }
 
+/// Recovers the volumes and then the instances, and returns the failures, each after a semicolon.
+std::string recover_files(api& a, const request& r, const state_view& s,
+                          const std::vector<lost_one>& all) {
+  for (const auto& one : all)
+    if (const auto stored =
+            instances::is_instance_copy(one) ? instances::store_copy_suffix(one) : ok();
+        !stored)
+      return "; " + std::string(name_of(one.was.row)) + ": " + stored.error().detail;
+  std::map<std::string, const lost_one*> volumes_left;  // by title; null once a copy is recovered
+  const auto recover = [&](const lost_one& one) -> status {
+    // The disk would attach another volume of that name.
+    for (const auto& [title, v] : volumes_left)
+      if (v != nullptr && instances::is_instance_copy(one) && instances::names_volume(s, one, *v))
+        return fail(errc::refused, "its " + title + " must be recovered first");
+    return workflows::recover_lost(a.work(), a.for_whom(r), s, one);
+  };
+  std::string failed;
+  for (const auto& one : all) {
+    const auto done = recover(one);
+    if (!done) failed += "; " + std::string(name_of(one.was.row)) + ": " + done.error().detail;
+    if (table_of(one.was.row) != table::volume) continue;
+    const auto title = instances::inventory_title(one.was.in, one.was.row) + " in pool " + one.pool;
+    auto& left = volumes_left.try_emplace(title, &one).first->second;
+    if (done) left = nullptr;
+  }
+  return failed;
+}
+
 /// One that cannot be taken up is in nobody's way.
 response import_found(api& a, const request& r) {
   const auto alone = workflows::begin_recovery();
@@ -108,10 +138,7 @@ response import_found(api& a, const request& r) {
   const auto& s = *now->state;
   const auto found = find_asked(a, r, s);
   if (!found) return error(found.error());
-  std::string failed;
-  for (const auto& one : found->usable)
-    if (const auto done = workflows::recover_lost(a.work(), a.for_whom(r), s, one); !done)
-      failed += "; " + std::string(name_of(one.was.row)) + ": " + done.error().detail;
+  auto failed = recover_files(a, r, s, found->usable);
   for (const auto& one : found->replicas)
     if (const auto done = workflows::adopt_offered_replica(a.work(), a.for_whom(r), one); !done)
       failed +=

@@ -2,6 +2,7 @@
 import glob
 import os
 import pathlib
+import shutil
 import signal
 import time
 import unittest
@@ -110,8 +111,10 @@ class LostPromotion(DisasterTest):
         self.wait_running("db")
         self.newest = self.write("db") + self.write_volume("logs")
         self.wait_until_idle(self.holder)
-        put_back()
         self.other, = (server for server in self.cluster.members if server not in (self.owner, self.holder))
+        self.later_replicas = f"{self.disk_of(self.other)}/replicas"
+        wait_for(lambda: glob.glob(f"{self.later_replicas}/*/records"), DEADLINE_S, 0.5)
+        put_back()
 
     def start_with_quorum_of(self, *servers):
         for server in servers:
@@ -145,6 +148,7 @@ class LostPromotion(DisasterTest):
 
     def test_later_files_are_offered_if_the_instance_has_run_on_its_older_files(self):
         self.set_back(PROTECTED)
+        shutil.rmtree(self.later_replicas)
         self.start_with_quorum_of(self.other, self.owner)
         self.wait_running("db")
         diverged = self.write("db")
@@ -154,6 +158,19 @@ class LostPromotion(DisasterTest):
         self.recover_files(self.holder)
         self.incus("start", "db", "db-before-failover")
         self.assertEqual((self.text_of("db"), self.texts_in("db-before-failover")), (diverged, self.newest))
+
+    def test_instance_that_has_run_on_its_older_files_waits_if_a_later_replica_appears(self):
+        self.set_back(PROTECTED)
+        os.rename(self.later_replicas, f"{self.later_replicas}.away")
+        self.start_with_quorum_of(self.other, self.owner)
+        self.wait_running("db")
+        diverged = self.write("db")
+        self.act("db", "stop")
+        os.rename(f"{self.later_replicas}.away", self.later_replicas)
+        self.assertIn("each state has writes of its own", self.wait_problem("replica_is_newer")["cause"])
+        time.sleep(10)
+        self.muster("accept-files", "db")
+        self.assertEqual(self.text_of("db"), diverged)
 
 
 class LostMoveAndOlderPool(DisasterTest):
@@ -190,10 +207,46 @@ class LostMoveAndOlderPool(DisasterTest):
         for server in servers:
             server.start()
         self.asked.wait_ready()
+        self.assertIn("has used its older files on n3", self.wait_problem("rolled_back")["cause"])
         wait_for(lambda: "instance default/web-before-failover" in self.wait_problem("files_unlisted")["cause"], DEADLINE_S, 0.5)
         self.recover_files(servers[0])
         self.incus("start", "web-before-failover")
         self.assertEqual(self.incus("exec", "web-before-failover", "--", "cat", "/text", "/data/text"), "".join(newest))
+
+    def lose_move_of_stopped_instance(self):
+        """Returns the texts of the instance and of its volume before and after the move."""
+        servers = self.start(3)
+        older = self.launch("web", servers[2], volume="www") + self.texts["data", "www"]
+        self.act("web", "stop")
+        put_back = self.copy_servers({**{server: [server.dir] for server in servers}, servers[2]: [servers[2].dir, self.disk_of(servers[2])]})
+        for line in ("move web --target n1", "start web"):
+            self.incus(*line.split())
+        newer = self.write("web") + self.write_volume("www")
+        self.wait_until_idle(servers[0])
+        put_back()
+        for server in servers:
+            server.start()
+        self.asked.wait_ready()
+        self.assertIn('"incus admin recover" on n1', self.wait_problem("replica_is_newer")["cause"])
+        self.assertIn("a disk was set back", self.error_of("PUT", "/1.0/instances/web/state", {"action": "start"}))
+        return older, newer
+
+    def started_texts(self, name):
+        self.incus("start", name)
+        return self.incus("exec", name, "--", "cat", "/text", "/data/text")
+
+    def test_stopped_instance_without_replicas_waits_for_its_later_files(self):
+        _, newer = self.lose_move_of_stopped_instance()
+        self.recover_files(self.cluster[0])
+        self.assertEqual((self.started_texts("web"), self.shown("web")["location"]), (newer, "n1"))
+        self.wait_no_problem("replica_is_newer")
+
+    def test_later_files_and_their_volume_become_a_copy_after_the_older_files_were_accepted(self):
+        older, newer = self.lose_move_of_stopped_instance()
+        self.muster("accept-files", "web")
+        time.sleep(CLEANUP_S)
+        self.recover_files(self.cluster[0])
+        self.assertEqual((self.started_texts("web"), self.started_texts("web-before-failover")), (older, newer))
 
 
 if __name__ == "__main__":

@@ -194,11 +194,41 @@ std::vector<std::string> unlisted_files(const acting_member& me, const std::stri
   for (const auto& one : find_offered_replicas(*me.view, me.self, data_dir))
     if (one.records)
       all.push_back("replica of " + instances::inventory_title(one.records->in, one.records->row));
+    else if (one.records.error().code == errc::conflict)  // it may have writes that the files lack
+      all.push_back("replica in " + one.store);
   std::ranges::sort(all);
   return all;
 }
 
-/// Sets aside each abandoned directory that two consecutive passes have found. The delay lets an
+/// Holds an instance for the later files in `branch`, or sets these files aside if the instance has
+/// continued without them.
+status report_branch(const context& ctx, const state_view& s, const instance& i,
+                     const instances::lost_one& branch) {
+  const auto& data_dir = ctx.server().data_dir();
+  // A recorded operation has replaced the files, and has been reported.
+  if (branch.who.generation <= i.generation) return instances::set_branch_aside(branch, data_dir);
+  const auto by = internal_caller("rollback");
+  const auto here = ctx.server().name();
+  const auto cause =
+      "The cluster's records were set back to a time before the instance continued on " + here;
+  const auto command = "run \"incus admin recover\" on " + here;
+  if (i.status == instance_status::stopped &&
+      i.head.modified_ms <= head_of(branch.was.row).modified_ms) {
+    MUSTER_TRY(ctx.submit(
+        by, note_newer_replica{key_of(i), lineage_of(i), ctx.server().self(), false,
+                               cause + ". To continue from those later files, " + command}));
+    return ok();
+  }
+  const auto owner = s.row<member>({}, {i.owner.value}).value_or(member{}).name;
+  MUSTER_TRY(
+      ctx.submit(by, raise_warning{warning_type::rolled_back, ctx.server().self(), key_of(i),
+                                   cause + ". The instance has used its older files on " + owner +
+                                       " since. To get the later files as a copy, " + command,
+                                   severity::high, true}));
+  return instances::set_branch_aside(branch, data_dir);
+}
+
+/// Reports each abandoned directory that two consecutive passes have found. The delay lets an
 /// owner that has just started notice the rollback. Returns the directories for the next pass.
 std::set<std::string> set_branches_aside(const context& ctx, const std::set<std::string>& before) {
   const auto& data_dir = ctx.server().data_dir();
@@ -214,7 +244,7 @@ std::set<std::string> set_branches_aside(const context& ctx, const std::set<std:
       left.insert(branch.folder);
     else
       reconcile::record_job({"set aside the files in " + branch.folder},
-                            instances::set_branch_aside(branch, data_dir));
+                            report_branch(ctx, *me->view, rows.front(), branch));
   }
   return left;
 }

@@ -185,8 +185,9 @@ private:
       if (on != seen_.members.end() && !on->is_reachable) continue;  // that member is the problem
       auto& [text, needs_operator] = causes[r.instance];
       text += text.empty() ? "" : "; ";
+      const auto i = s_.row<instance>(r.instance.project, r.instance.id);
       if (r.on.empty())
-        text += "it has no replica";
+        text += i && !i->holders.empty() ? "it has too few replicas" : "it has no replica";
       else if (r.age_ms)
         text += "its replica on " + r.on + " is " + std::to_string(*r.age_ms / 1000) + " s old";
       else if (on != seen_.members.end() && has_been_seeded(r.instance, on->id))

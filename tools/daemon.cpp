@@ -22,6 +22,7 @@
 #include "actors/workflows/members/pending_failovers.hpp"
 #include "actors/workflows/members/rebalancing.hpp"
 #include "actors/workflows/recovery/rollback_resolver.hpp"
+#include "actors/workflows/staging_directory.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "http/legacy/legacy_routes.hpp"
 #include "http/resources/cluster/joining.hpp"
@@ -364,6 +365,11 @@ void daemon::ready() {
   };
   spawn_periodic("address", follow);
   spawn_periodic("usage", [this] { return usage_->reconcile(); });
+  // A pool may be mounted long after the start, and a helper may outlive the former daemon.
+  spawn_periodic("abandoned copies", [this] {
+    workflows::remove_abandoned_staging(with_.data_dir);
+    return std::chrono::seconds(20);
+  });
   spawn(workflows::vaults_actor, vault_changes_);
   spawn(workflows::rollouts_actor, rollout_changes_, reconcile::work_starter{});
   spawn(workflows::health_checks_actor, health_changes_, reconcile::work_starter{});

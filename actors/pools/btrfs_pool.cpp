@@ -298,8 +298,13 @@ status remove_btrfs_pool(const pool_request& w) {
   const bool is_own = storage::is_own_pool(w.data_dir, w.name) && shares_with(w, place).empty();
   if (is_mounted && is_own)
     if (auto alone = check_no_strangers(place); !alone) return alone;
-  if ((is_linked || is_mounted) && is_own)
-    if (auto emptied = empty_pool(w.data_dir, place); !emptied) return emptied;
+  const bool is_destroyed =
+      !is_linked && (source == file_of(w) || (w.before && fs::is_block_file(source, failed)));
+  if ((is_linked || is_mounted) && is_own) {
+    MUSTER_TRY(empty_pool(w.data_dir, place));
+    // After an interruption, only the mark shows that the file system may be destroyed.
+    if (!is_destroyed) storage::remove_pool_mark(place);
+  }
   const auto unmount = [&]() -> status {
     MUSTER_TRY(run_program({"umount", place}, mount_time_max));
     return ok();
@@ -307,12 +312,9 @@ status remove_btrfs_pool(const pool_request& w) {
   if (is_mounted) MUSTER_TRY(unmount_when_idle(unmount));
   fs::remove(place, failed);
   if (failed) return fail(errc::refused, "cannot remove " + place + ": " + failed.message());
-  if (!is_own || !is_mounted) return ok();
+  if (!is_own || !is_mounted || !is_destroyed) return ok();
   if (source == file_of(w)) return host::remove_loop_file(source);
-  if (w.before && fs::is_block_file(source, failed)) {
-    auto wiped = run_program({"wipefs", "-q", "-a", source}, mount_time_max);
-    if (!wiped) return wiped.error();
-  }
+  MUSTER_TRY(run_program({"wipefs", "-q", "-a", source}, mount_time_max));
   return ok();
 }
 

@@ -48,8 +48,10 @@ status remove_dir_pool(const pool_request& w) {
                                    "\": delete that pool first");
   // Of a folder that is another's, or whose disk is away, only the link goes.
   const bool is_own = storage::is_own_pool(w.data_dir, w.name) || !is_apart(place);
-  if (other.empty() && is_own)
-    if (auto emptied = empty_pool(w.data_dir, place); !emptied) return emptied;
+  if (other.empty() && is_own) {
+    MUSTER_TRY(empty_pool(w.data_dir, place));
+    storage::remove_pool_mark(place);
+  }
   std::error_code failed;
   fs::remove(place, failed);
   if (failed) return fail(errc::refused, "cannot remove " + place + ": " + failed.message());

@@ -277,7 +277,6 @@ status empty_pool(const std::string& data_dir, const std::string& place) {
   fs::remove(kept, failed);
   for (const char* folder : {"/containers", "/custom", "/images", "/replicas", "/trash"})
     fs::remove(place + folder, failed);  // unless somebody has put something there
-  storage::remove_pool_mark(place);
   return ok();
 }
 

@@ -34,9 +34,10 @@ status check_no_strangers(const std::string& place);
 bool is_apart(const std::string& place);
 /// A file system of its own is mounted there.
 bool is_mount_point(const std::string& place);
-/// Images go, and the mark, and trash that the server's own cannot take; what a pool does not know
-/// stays. @errors errc::refused if there are instances or volumes; errc::busy if those are
-/// about to be discarded
+/// Removes the images, and the trash that the server's own trash cannot take. The pool's mark and
+/// foreign files stay.
+/// @errors errc::refused if there are instances or volumes; errc::busy if those are about to be
+/// discarded
 status empty_pool(const std::string& data_dir, const std::string& place);
 /// Repeats `unmount` for a few seconds while it fails, because the monitor or the file server of an
 /// instance that was just deleted may still use the pool.

@@ -146,6 +146,7 @@ status remove_volume_pool(const storage::volume_driver& of, const pool_request& 
     if (is_concurrent_driver(of.facts().name))
       MUSTER_TRY(volumes::unmount_foreign(request.data_dir, request.name, {}));
     MUSTER_TRY(empty_pool(request.data_dir, place));
+    storage::remove_pool_mark(place);
     MUSTER_TRY(storage::maintain_volume_pool(*pool));
     if (of.shared() && request.is_deleted) MUSTER_TRY(remove_shared_files(*pool));
     std::error_code failed;

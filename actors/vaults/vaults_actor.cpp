@@ -4,7 +4,6 @@
 #include "actors/reconcile/workers.hpp"
 #include "actors/vaults/restoring.hpp"
 #include "actors/vaults/vault_runs.hpp"
-#include "actors/workflows/staging_directory.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/vault_plan.hpp"
 
@@ -52,8 +51,6 @@ vaults_handle::behavior_type vaults_actor(vaults_pointer self, const context* ct
                                           const reconcile::change_counter& changes) {
   raft::stop_on_exception(self, "vaults", stop);
   const reconcile::workers workers(self, "vaults", reconcile::workers::one_for_each_object);
-  workers.run("removal of abandoned copies",
-              [ctx] { remove_abandoned_staging(ctx->server().data_dir()); });
   self->send(self, check_vaults{});
   return {[=](check_vaults) {
             self->delayed_send(self, std::chrono::seconds(2), check_vaults{});

@@ -20,6 +20,12 @@ storage::resource_lock lock_staging_root(const std::string& stages) {
   return {storage::lock_kind::staging, stages, storage::brief_lock_timeout};
 }
 
+/// Returns the text with which the names of this process's staging directories begin.
+const std::string& own_staging_prefix() {
+  static const auto prefix = node::random_hex(4);
+  return prefix;
+}
+
 /// Deletes the parent of the staging directories if it is empty.
 void remove_staging_root(const std::string& stages) {
   if (const auto guard = lock_staging_root(stages)) ::rmdir(stages.c_str());
@@ -47,7 +53,7 @@ result<std::shared_ptr<staging_directory>> staging_directory::begin(const std::s
   const auto stages = staging_root_of(data_dir, pool);
   const auto guard = lock_staging_root(stages);
   MUSTER_TRY(guard);
-  const auto directory = stages + "/" + node::random_hex(8);
+  const auto directory = stages + "/" + own_staging_prefix() + node::random_hex(6);
   ::mkdir(stages.c_str(), 0700);
   if (::mkdir(directory.c_str(), 0700) != 0)
     return fail(errc::unavailable,
@@ -67,6 +73,7 @@ void remove_abandoned_staging(const std::string& data_dir) {
     const auto stages = staging_root_of(data_dir, pool);
     std::error_code none;
     for (const auto& entry : std::filesystem::directory_iterator(stages, none)) {
+      if (entry.path().filename().string().starts_with(own_staging_prefix())) continue;
       auto guard = lock_staging_root(stages);
       if (!guard) break;
       const auto held = container_lock::take(entry.path(), container_lock::when_held::refuse);

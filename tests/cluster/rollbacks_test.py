@@ -372,6 +372,18 @@ class OlderBtrfsPool(DisasterTest):
             server.run("sh", "-c", f"cd {server.dir}/storage-pools/{driver}; sleep 2 >/dev/null 2>&1 &")
             self.assertEqual(self.error_of("DELETE", f"/1.0/storage-pools/{driver}"), "")
 
+    def test_pool_that_is_in_use_for_long_loses_its_file_and_its_abandoned_copies_later(self):
+        server, = self.start(1)
+        self.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs", "config": {"size": "512MiB"}})
+        stages = f"{server.dir}/storage-pools/fast/stages"
+        server.run("sh", "-c", f"mkdir -p {stages}/abandoned; touch {stages}/abandoned/copy; sync -f {stages}")
+        server.power_off()
+        server.power_on()
+        wait_for(lambda: "containers" in (listed := server.run("ls", "-A", os.path.dirname(stages), check=False)) and "stages" not in listed, DEADLINE_S, 0.5)
+        server.run("sh", "-c", f"cd {server.dir}/storage-pools/fast; sleep 12 >/dev/null 2>&1 &")
+        self.error_of("DELETE", "/1.0/storage-pools/fast")
+        wait_for(lambda: not os.path.exists(f"{server.dir}/disks/fast.img"), DEADLINE_S, 0.5)
+
     def test_reset_waits_for_a_pool_that_is_still_in_use(self):
         server, = self.start(1)
         self.api.done("POST", "/1.0/storage-pools", {"name": "fast", "driver": "btrfs", "config": {"size": "512MiB"}})

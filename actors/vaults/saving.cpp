@@ -276,15 +276,27 @@ bool is_saved_in_parts(const context& ctx, const state_view& s, const saved_reco
          std::ranges::none_of(of.volumes, [](const auto& v) { return v.row.content.empty(); });
 }
 
-/// Returns whether restic may skip the files whose metadata is the same as in the newest backup. A
-/// power cut can keep a file's new content and lose its new modification time, because fdatasync
-/// does not write that time.
-result<bool> can_trust_timestamps(const repository& repo, const saved_backup& next) {
-  if (next.boot.empty()) return false;
+/// Returns the parent for `repository::save`. restic may skip files by their metadata only within
+/// one boot: a power cut can keep a file's new content and lose its new modification time, because
+/// fdatasync does not write that time.
+result<std::optional<std::string>> parent_of_backup(const repository& repo,
+                                                    const stable_copies& files,
+                                                    const saved_backup& next) {
+  if (files.chain) return std::optional(files.chain->parent);
+  const std::optional<std::string> read_all = "";
+  if (next.boot.empty()) return read_all;
   const auto all = repo.list();
   MUSTER_TRY(all);
   const auto newest = std::ranges::find(*all, next.of, &saved_backup::of);
-  return newest != all->end() && newest->boot == next.boot;
+  return newest != all->end() && newest->boot == next.boot ? std::nullopt : read_all;
+}
+
+/// Lists the instances and volumes of a project that the vault covers: see `project_file_name`.
+std::string subjects_in(const std::vector<vault_subject>& all, project_id project) {
+  std::string text;
+  for (const auto& one : all)
+    if (one.key.project == project) text += one.name + "\n";
+  return text;
 }
 
 result<saving_outcome> save_subject(const context& ctx, const vault_job& job, const vault& v,
@@ -337,9 +349,7 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
   fault_point("vault.before_restic");
   describe_files(files, *plan);
   files.shown.texts[saved_record_name] = text_of(files.record);
-  auto& beside = files.shown.texts[project_file_name];
-  for (const auto& one : all)
-    if (one.key.project == what.project) beside += one.name + "\n";
+  files.shown.texts[project_file_name] = subjects_in(all, what.project);
   const auto below = inode_of_directory(files.shown.lower);
   const auto owner = s.row<member>({}, {it->owner.value}).value_or(member{}).name;
 
@@ -348,13 +358,9 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
   label.attempt = attempt_name(job.id(), ctx.server().self());
   if (const auto row = s.get(what); row && it->owner == ctx.server().self())
     label.boot = instances::current_boot() + " " + lineage_of(*row);
-  auto parent = files.chain ? std::optional(files.chain->parent) : std::nullopt;
-  if (!parent) {
-    const auto skips_files = can_trust_timestamps(repo, label);
-    MUSTER_TRY(skips_files);
-    if (!*skips_files) parent.emplace();
-  }
-  auto out = repo.save(files.shown, label, files.record.excluded_in_backup(), parent);
+  const auto parent = parent_of_backup(repo, files, label);
+  MUSTER_TRY(parent);
+  auto out = repo.save(files.shown, label, files.record.excluded_in_backup(), *parent);
   fault_point("vault.after_restic");
   if (const auto linked = files.chain ? files.chain->advance(out) : ok(); !linked)
     ctx.log("warning", "The next backup of " + it->shown +

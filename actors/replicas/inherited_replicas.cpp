@@ -6,7 +6,6 @@
 #include "schemas/features.hpp"
 #include "schemas/file_positions.hpp"
 #include "schemas/relations/identities.hpp"
-#include "schemas/replica_policy.hpp"
 #include "schemas/volume_replicas.hpp"
 #include "storage/instances/replica_records.hpp"
 #include "storage/instances/replica_store.hpp"
@@ -116,7 +115,7 @@ status check_replica_is_obsolete(const context& ctx, const state_view& s, object
     MUSTER_TRY(instances::disclaim_store(store));
     return fail(errc::refused, "the cluster's records are from before the instance was created");
   }
-  if (!i || replica_policy_of(s, *i).count == 0) return ok();  // a user has given the replica up
+  if (!i) return ok();  // a user has deleted the instance
   if (i->owner == ctx.server().self() && sync->of.generation <= i->generation) return ok();
   return offer_to_owner(ctx, s, *i, *sync);
 }

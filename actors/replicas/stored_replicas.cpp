@@ -125,13 +125,36 @@ void unpack_base_image(const context& ctx, const state_view& s, const instance& 
                            ": " + there.error().detail);
 }
 
+void update_replica_records(const state_view& s, const instance& i, const std::string& store) {
+  if (supports(s, feature::surviving_disks))
+    ignore_error(instances::store_replica_records(s, i, store),
+                 "the next maintenance tries again, and a full disk has its own problem");
+}
+
 /// Stores what a promotion needs beside the replica's files.
 void prepare_for_promotion(const context& ctx, const state_view& s, const instance& i,
                            const found_store& store) {
-  if (supports(s, feature::surviving_disks))
-    ignore_error(instances::store_replica_records(s, i, store.dir),
-                 "the next maintenance tries again, and a full disk has its own problem");
+  // Only the replica's present records describe such volumes.
+  const auto kept = keep_forgotten_volumes(ctx, i, store.dir);
+  warn_on_error(kept, "Failed to check the volumes of the replica in " + store.dir);
+  if (kept) update_replica_records(s, i, store.dir);
   unpack_base_image(ctx, s, i, store.pool);
+}
+
+/// Notes the volumes of a received sync, which this member may not have seen attached, and stores
+/// the records that describe the sync.
+void note_received_sync(const context& ctx, const instance& i, const found_store& store) {
+  std::vector<std::uint64_t> synced;
+  if (const auto sync = instances::load_sync_manifest(store.dir, instances::manifest_name))
+    for (const auto& v : sync->volumes) synced.push_back(v.id);
+  ignore_error(instances::note_replica_claim(ctx.server().data_dir(), i.uuid, synced),
+               "the next sync tries again, and a replica without a note stays");
+  const auto s = ctx.server().local_view();
+  const auto now = s->row<instance>(i.head.project, i.head.id);
+  if (!now || !is_replica_member(*now, ctx.server().self())) return;
+  update_replica_records(*s, *now, store.dir);
+  if (!std::ranges::contains(i.seeded, ctx.server().self()))
+    unpack_base_image(ctx, *s, i, store.pool);
 }
 
 std::uint64_t wall_ms_at(clock::time_point when) {
@@ -273,9 +296,7 @@ status receive_replica_sync(const context& ctx, const instance& i, const std::st
   fault_point("arrival.after_files");
   if (!taken && !is_mirror) free_unfinished_parts(ctx, *store);
   if (taken && !is_mirror) ctx.replica_space().count_deleted_snapshot(*store);
-  const auto self = ctx.server().self();
-  if (taken && is_replica_member(i, self) && std::ranges::count(i.seeded, self) == 0)
-    prepare_for_promotion(ctx, *ctx.server().local_view(), i, {pool, *store});
+  if (taken) note_received_sync(ctx, i, {pool, *store});
   return taken;
 }
 
@@ -305,6 +326,7 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t sync) {
   const auto store = find_store(ctx, i.head.id);
   if (!store) return fail(errc::changed, "the replica of the instance is no longer on this member");
   const auto s = ctx.server().local_view();
+  MUSTER_TRY(keep_forgotten_volumes(ctx, *now, store->dir));
   MUSTER_TRY(keep_detached_volumes(ctx, *s, store->dir, volumes_of(*s, *now)));
   const auto note = instances::load_sync_manifest(store->dir, instances::manifest_name);
   MUSTER_TRY(note);
@@ -449,7 +471,13 @@ void maintain_replicas(const context& ctx) {
     }
   }
   maintain_volume_replicas(ctx);
-  instances::prune_unused_claims(data_dir);
+  // A pool that is not mounted may have further replicas.
+  const auto mounted = storage::own_pools(data_dir);
+  const auto me = ctx.server().acting();
+  if (me && std::ranges::all_of(me->view->all<storage_pool>(), [&](const storage_pool& pool) {
+        return std::ranges::contains(mounted, pool.name);
+      }))
+    instances::prune_unused_claims(data_dir);
 }
 
 }  // namespace muster::replicas

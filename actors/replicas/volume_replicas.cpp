@@ -6,6 +6,7 @@
 #include "schemas/features.hpp"
 #include "schemas/row_scopes.hpp"
 #include "schemas/volume_replicas.hpp"
+#include "storage/instances/replica_claims.hpp"
 #include "storage/instances/replica_records.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/instances/trash.hpp"
@@ -147,6 +148,27 @@ status keep_detached_volumes(const context& ctx, const state_view& s, const std:
                              [&](const auto& one) { return one.row.head.id.value == v.id; }))
       request.ids.push_back(std::to_string(v.id));
   return request.ids.empty() ? ok() : box::run(request, kept_volume_timeout);
+}
+
+status keep_forgotten_volumes(const context& ctx, const instance& i, const std::string& store) {
+  const auto& data_dir = ctx.server().data_dir();
+  const auto sync = instances::load_sync_manifest(store, instances::manifest_name);
+  if (!sync || sync->instance != i.uuid || !instances::has_replica_claim(data_dir, i.uuid, 0))
+    return ok();
+  for (const auto& v : sync->volumes) {
+    if (instances::has_replica_claim(data_dir, i.uuid, v.id)) continue;
+    MUSTER_TRY(ctx.server().wait_readable());
+    const auto s = ctx.server().local_view();
+    if (replica_on(*s, {v.id}, ctx.server().self()) ||
+        std::ranges::any_of(volumes_of(*s, s->row<instance>(i.head.project, i.head.id).value_or(i)),
+                            [&](const auto& one) { return one.row.head.id.value == v.id; }))
+      continue;
+    MUSTER_TRY(box::run(box::detach_volumes{store, {std::to_string(v.id)}}, kept_volume_timeout));
+    const auto kept = instances::kept_volume_store(store, v.id, *sync);
+    warn_on_error(instances::copy_volume_records(store, {v.id}, kept),
+                  "The replica in " + kept + " stays, but can be recovered only by hand");
+  }
+  return ok();
 }
 
 void maintain_volume_replicas(const context& ctx) {

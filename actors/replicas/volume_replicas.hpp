@@ -10,6 +10,9 @@ namespace muster::replicas {
 /// @param attached the volumes that stay in the instance's replica
 status keep_detached_volumes(const context& ctx, const state_view& s, const std::string& store,
                              const std::vector<attached_volume>& attached);
+/// Moves the volumes that were attached in a time that the records have lost out of the instance's
+/// replica `store`. They stay in directories of their own, which `incus admin recover` offers.
+status keep_forgotten_volumes(const context& ctx, const instance& i, const std::string& store);
 /// Records the age of this member's kept volumes, completes interrupted promotions, and moves the
 /// kept volumes that are no longer needed to the trash.
 void maintain_volume_replicas(const context& ctx);

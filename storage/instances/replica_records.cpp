@@ -55,6 +55,19 @@ status store_replica_records(const state_view& s, const object& row, const std::
   return storage::write_file_durably(store + replica_records_name, text);
 }
 
+status copy_volume_records(const std::string& store, object_id volume_id, const std::string& kept) {
+  const auto records = load_replica_records(store);
+  MUSTER_TRY(records);
+  std::vector<object> rows{records->in};
+  for (const auto& row : records->kept)  // a volume precedes its snapshots
+    if (table_of(row) == table::volume ? head_of(row).id == volume_id
+                                       : parent_of(row).id == volume_id)
+      rows.push_back(row);
+  if (rows.size() == 1)
+    return fail(errc::not_found, store + replica_records_name + " does not list the volume");
+  return storage::write_file_durably(kept + replica_records_name, encode_rows(rows));
+}
+
 std::vector<stored_replica> find_stored_replicas(const std::string& data_dir,
                                                  const std::vector<std::string>& pools) {
   std::vector<stored_replica> all;

@@ -16,6 +16,9 @@ replica_records replica_records_of(const state_view& s, const object& row);
 /// Writes the file `records` in the replica's directory, unless the file is up to date.
 status store_replica_records(const state_view& s, const object& row, const std::string& store);
 
+/// Copies the records of a volume from the replica of an instance to the volume's own directory.
+status copy_volume_records(const std::string& store, object_id volume_id, const std::string& kept);
+
 /// A complete replica in a pool of this server.
 struct stored_replica {
   std::string pool;

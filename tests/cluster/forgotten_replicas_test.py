@@ -1,6 +1,8 @@
 """Tests replicas from a time that the cluster's records have lost, while the replica member's pool has kept them."""
 import glob
 import os
+import pathlib
+import re
 import time
 import unittest
 
@@ -28,6 +30,11 @@ class ForgottenReplicas(DisasterTest):
         self.holder.power_on()
         time.sleep(MAINTENANCE_S)
 
+    def promote_newer_replica(self):
+        self.wait_problem("replica_is_newer")
+        self.error_of("PUT", "/1.0/instances/db/state", {"action": "stop", "force": True})  # the instance may not have started
+        wait_for(lambda: self.asked.muster("replica", "promote", "db").returncode == 0, DEADLINE_S, 0.5)
+
     def test_instance_waits_for_the_replica_that_it_got_after_the_copy(self):
         self.launch("db", self.owner)
         put_back = self.copy_all_but_the_replicas()
@@ -35,21 +42,64 @@ class ForgottenReplicas(DisasterTest):
         newer = self.write("db")
         self.sync("db")
         self.boot_from(put_back)
-        self.wait_problem("replica_is_newer")
-        self.act("db", "stop")
-        wait_for(lambda: self.asked.muster("replica", "promote", "db").returncode == 0, DEADLINE_S, 0.5)
+        self.promote_newer_replica()
         self.assertEqual(self.text_of("db"), newer)
 
     def test_replica_of_an_instance_that_was_created_after_the_copy_is_offered(self):
         put_back = self.copy_all_but_the_replicas()
-        text = self.launch("db", self.owner, REPLICATED)
+        text = self.launch("db", self.owner, REPLICATED, volume="logs")
         self.sync("db")
         wait_for(lambda: glob.glob(f"{self.disk_of(self.holder)}/replicas/*/records"), DEADLINE_S, 0.5)
         self.boot_from(put_back)
         self.assertIn("replica of instance default/db", self.wait_problem("files_unlisted")["cause"])
         self.recover_files(self.holder)
         self.muster("replica", "promote", "db")
-        self.assertEqual(self.text_of("db"), text)
+        self.assertEqual((self.text_of("db"), self.text_of(("data", "logs"))), (text, self.texts["data", "logs"]))
+
+    def test_instance_waits_for_a_replica_that_was_turned_on_again_after_the_copy(self):
+        self.launch("db", self.owner, REPLICATED)
+        self.sync("db")
+        self.incus("config", "unset", "db", "cluster.replicas")
+        put_back = self.copy_all_but_the_replicas()
+        self.incus("config", "set", "db", "cluster.replicas=1")
+        newer = self.write("db")
+        self.sync("db")
+        self.boot_from(put_back)
+        self.promote_newer_replica()
+        self.assertEqual(self.text_of("db"), newer)
+
+    def test_promotion_spares_the_volumes_that_were_attached_after_the_copy(self):
+        self.launch("db", self.owner, REPLICATED)
+        self.create_volume("older", self.owner)
+        self.sync("db")
+        put_back = self.copy_all_but_the_replicas()
+        self.create_volume("newer", self.owner)
+        for name in ("older", "newer"):
+            self.incus("storage", "volume", "attach", "data", name, "db", name, f"/{name}")
+            self.write_volume(name)
+        self.sync("db")
+        self.boot_from(put_back)
+        self.promote_newer_replica()
+        wait_for(lambda: any("replica in " in one["cause"] and "default/newer" in one["cause"] for one in self.problems("files_unlisted")), DEADLINE_S, 0.5)
+        refusal = self.holder.unix().ask("POST", "/internal/recover/import", {"pools": [{"name": "data"}]}).json["error"]
+        kept, = re.findall(r'directory (\S+) cannot be recovered \(it is a replica of the storage volume "older"', refusal)
+        self.assertEqual(pathlib.Path(kept, "volume/files/text").read_text(), self.texts["data", "older"])
+        self.muster("replica", "promote", "data/newer")
+        self.assertEqual(self.text_of(("data", "newer")), self.texts["data", "newer"])
+
+    def test_replica_of_a_deleted_instance_goes_from_a_pool_that_is_mounted_after_the_boot(self):
+        for target in (*(f"--target {server.name} size=512MiB" for server in self.cluster.members), ""):
+            self.incus("storage", "create", "fast", "btrfs", *target.split())
+        self.launch("db", self.owner, REPLICATED, "fast")
+        self.sync("db")
+        self.holder.power_off()
+        note, = glob.glob(f"{self.holder.dir}/begun/replicas/*")
+        os.utime(note, (time.time() - 7200,) * 2)
+        self.incus("delete", "--force", "db")
+        self.holder.power_on()
+        wait_for(lambda: self.holder.run("sh", "-c", f"ls {self.holder.dir}/storage-pools/fast/trash", check=False), DEADLINE_S, 0.5)
+        wait_for(lambda: not os.path.exists(note), DEADLINE_S, 0.5)
+        self.incus("storage", "delete", "fast")
 
     def test_replica_of_a_volume_that_was_created_and_detached_after_the_copy_stays(self):
         self.launch("db", self.owner, REPLICATED)

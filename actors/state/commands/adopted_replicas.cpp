@@ -79,6 +79,7 @@ status adopt_instance(transaction& tx, const requestor& who, instance found,
   }
   if (!stored) {
     found.owner = b.on;
+    std::erase(found.holders, b.on);  // the record would await a promotion, and refuse its disks
     found.wanted = power::stopped;
     auto without_image = found;  // the replica has the unpacked image, which needs no record
     without_image.image_fingerprint.clear();

@@ -12,6 +12,7 @@
 #include "schemas/relations/identities.hpp"
 #include "schemas/relations/references.hpp"
 #include "schemas/volume_replicas.hpp"
+#include "storage/instances/replica_claims.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/owners/pool_mark.hpp"
 
@@ -46,13 +47,21 @@ bool is_instance_replica_needed(const state_view& s, member_id self, stored_repl
          is_recorded_offline(s, i.owner);
 }
 
-bool is_volume_replica_needed(const state_view& s, member_id self, stored_replica& replica) {
+bool is_volume_replica_needed(const state_view& s, member_id self, const std::string& data_dir,
+                              stored_replica& replica) {
   const object_id id{replica.sync.volumes.front().id};
   for (const auto& v : s.all<volume>()) {
     if (v.head.id != id) continue;
     if (!replica.records) replica.records = instances::replica_records_of(s, v);
-    return !replica_on(s, id, self) &&
-           (has_lost_files(s, v) || awaits_promotion(s, v) || is_recorded_offline(s, v.owner));
+    if (replica_on(s, id, self)) return false;
+    if (has_lost_files(s, v) || awaits_promotion(s, v) || is_recorded_offline(s, v.owner))
+      return true;
+    if (instances::has_replica_claim(data_dir, replica.sync.instance, id.value)) return false;
+    replica.records =
+        fail(errc::conflict, "it is a replica of the storage volume " + in_quotes(v.name) +
+                                 " from a time that the records have lost, and may "
+                                 "have later writes");
+    return true;
   }
   return true;
 }
@@ -177,7 +186,7 @@ std::vector<stored_replica> find_offered_replicas(const state_view& s, member_id
   for (auto& replica : instances::find_stored_replicas(data_dir, storage::own_pools(data_dir))) {
     if (replica.sync.cluster != uuid || instances::is_own_store(data_dir, replica.store)) continue;
     if (replica.instance_id ? is_instance_replica_needed(s, self, replica)
-                            : is_volume_replica_needed(s, self, replica))
+                            : is_volume_replica_needed(s, self, data_dir, replica))
       all.push_back(std::move(replica));
   }
   return all;

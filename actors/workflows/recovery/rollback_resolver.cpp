@@ -194,7 +194,7 @@ std::vector<std::string> unlisted_files(const acting_member& me, const std::stri
   for (const auto& one : find_offered_replicas(*me.view, me.self, data_dir))
     if (one.records)
       all.push_back("replica of " + instances::inventory_title(one.records->in, one.records->row));
-    else if (one.records.error().code == errc::conflict)  // it may have writes that the files lack
+    else
       all.push_back("replica in " + one.store);
   std::ranges::sort(all);
   return all;

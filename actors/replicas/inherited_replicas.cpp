@@ -7,6 +7,7 @@
 #include "schemas/file_positions.hpp"
 #include "schemas/relations/identities.hpp"
 #include "schemas/volume_replicas.hpp"
+#include "storage/instances/replica_claims.hpp"
 #include "storage/instances/replica_records.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/instances/sync_history_files.hpp"
@@ -97,12 +98,19 @@ void claim_inherited_replicas(const context& ctx) {
   const auto me = ctx.server().acting();
   if (!me || !supports(*me->view, feature::surviving_disks)) return;
   for (const auto& replica :
-       instances::find_stored_replicas(data_dir, storage::own_pools(data_dir)))
-    if (replica.sync.cluster == me->cluster && !instances::is_own_store(data_dir, replica.store) &&
-        may_claim(ctx, *me, replica))
-      warn_on_error(
-          instances::claim_store(data_dir, replica.store, me->cluster, replica.sync.instance),
-          "Failed to take over the replica in " + replica.store);
+       instances::find_stored_replicas(data_dir, storage::own_pools(data_dir))) {
+    if (replica.sync.cluster != me->cluster || instances::is_own_store(data_dir, replica.store) ||
+        instances::is_forgotten(replica.store))
+      continue;
+    const auto& uuid = replica.sync.instance;
+    if (may_claim(ctx, *me, replica))
+      warn_on_error(instances::claim_store(data_dir, replica.store, me->cluster, uuid),
+                    "Failed to take over the replica in " + replica.store);
+    else if (!replica.instance_id &&
+             !instances::has_replica_claim(data_dir, uuid, replica.sync.volumes.front().id))
+      warn_on_error(instances::mark_forgotten(replica.store),
+                    "Failed to mark the replica in " + replica.store);
+  }
 }
 
 status check_replica_is_obsolete(const context& ctx, const state_view& s, object_id id,

@@ -135,7 +135,7 @@ void update_replica_records(const state_view& s, const instance& i, const std::s
 void prepare_for_promotion(const context& ctx, const state_view& s, const instance& i,
                            const found_store& store) {
   // Only the replica's present records describe such volumes.
-  const auto kept = keep_forgotten_volumes(ctx, i, store.dir);
+  const auto kept = keep_forgotten_volumes(ctx, i, store.dir, false);
   warn_on_error(kept, "Failed to check the volumes of the replica in " + store.dir);
   if (kept) update_replica_records(s, i, store.dir);
   unpack_base_image(ctx, s, i, store.pool);
@@ -326,7 +326,9 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t sync) {
   const auto store = find_store(ctx, i.head.id);
   if (!store) return fail(errc::changed, "the replica of the instance is no longer on this member");
   const auto s = ctx.server().local_view();
-  MUSTER_TRY(keep_forgotten_volumes(ctx, *now, store->dir));
+  const auto newer = position_of(*s, *now).value_or(file_position{}).newer_replicas;
+  MUSTER_TRY(keep_forgotten_volumes(ctx, *now, store->dir,
+                                    std::ranges::contains(newer, ctx.server().self())));
   MUSTER_TRY(keep_detached_volumes(ctx, *s, store->dir, volumes_of(*s, *now)));
   const auto note = instances::load_sync_manifest(store->dir, instances::manifest_name);
   MUSTER_TRY(note);
@@ -392,6 +394,17 @@ bool is_needed(const context& ctx, const state_view& s, object_id id, member_id 
   return !instances::may_drop_replica(here);
 }
 
+/// Lets the owner compare a replica from before this daemon's start that no record asks for. After
+/// a rollback, such a replica may be newer than the instance, which must then be held at once.
+void compare_unassigned_replica(const context& ctx, const instance& i, const std::string& store,
+                                std::uint64_t started_ms) {
+  const auto sync = instances::load_sync_manifest(store, instances::manifest_name);
+  if (sync && sync->received_ms < started_ms && ctx.online().contains(i.owner) &&
+      ctx.server().wait_readable())
+    ignore_error(check_replica_is_obsolete(ctx, *ctx.server().local_view(), i.head.id, store),
+                 "the replica stays in any case, and the next maintenance asks again");
+}
+
 /// Returns whether a directory need not outlast a reset or a recovery, because it has no replica.
 /// Sent snapshots stay while the instance has no other files.
 bool is_leftover(const acting_member& me, object_id id, const std::string& store) {
@@ -433,6 +446,7 @@ void drop_stale_qgroups(const context& ctx, const std::string& pool, const std::
 }  // namespace
 
 void maintain_replicas(const context& ctx) {
+  static const auto started_ms = wall_ms();
   claim_inherited_replicas(ctx);
   const auto& data_dir = ctx.server().data_dir();
   for (const auto& pool : storage::own_pools(data_dir)) {
@@ -450,6 +464,8 @@ void maintain_replicas(const context& ctx) {
         const auto rows = me->view->referring<instance>(by_id(table::instance, id));
         if (is_replica_member(rows.front(), me->self))
           prepare_for_promotion(ctx, *me->view, rows.front(), {pool, entry.path()});
+        else
+          compare_unassigned_replica(ctx, rows.front(), entry.path(), started_ms);
         continue;
       }
       // Check again after a linearizable read, because the local records may be stale.

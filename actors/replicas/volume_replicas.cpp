@@ -4,6 +4,7 @@
 #include "actors/replicas/inherited_replicas.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/features.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/row_scopes.hpp"
 #include "schemas/volume_replicas.hpp"
 #include "storage/instances/replica_claims.hpp"
@@ -150,21 +151,28 @@ status keep_detached_volumes(const context& ctx, const state_view& s, const std:
   return request.ids.empty() ? ok() : box::run(request, kept_volume_timeout);
 }
 
-status keep_forgotten_volumes(const context& ctx, const instance& i, const std::string& store) {
+status keep_forgotten_volumes(const context& ctx, const instance& i, const std::string& store,
+                              bool is_newer) {
   const auto& data_dir = ctx.server().data_dir();
   const auto sync = instances::load_sync_manifest(store, instances::manifest_name);
   if (!sync || sync->instance != i.uuid || !instances::has_replica_claim(data_dir, i.uuid, 0))
     return ok();
   for (const auto& v : sync->volumes) {
-    if (instances::has_replica_claim(data_dir, i.uuid, v.id)) continue;
+    if (!is_newer && instances::has_replica_claim(data_dir, i.uuid, v.id)) continue;
     MUSTER_TRY(ctx.server().wait_readable());
     const auto s = ctx.server().local_view();
-    if (replica_on(*s, {v.id}, ctx.server().self()) ||
+    const auto row = volume_with_id(*s, v.id);
+    // A held volume waits for its replica. Any other volume would overwrite the later writes.
+    const bool is_expected = replica_on(*s, {v.id}, ctx.server().self()) &&
+                             (!is_newer || (row && !check_not_held(*s, *row)));
+    if (is_expected ||
         std::ranges::any_of(volumes_of(*s, s->row<instance>(i.head.project, i.head.id).value_or(i)),
                             [&](const auto& one) { return one.row.head.id.value == v.id; }))
       continue;
     MUSTER_TRY(box::run(box::detach_volumes{store, {std::to_string(v.id)}}, kept_volume_timeout));
     const auto kept = instances::kept_volume_store(store, v.id, *sync);
+    if (::access(kept.c_str(), F_OK) != 0) continue;  // the replica had no files of the volume
+    MUSTER_TRY(instances::mark_forgotten(kept));
     warn_on_error(instances::copy_volume_records(store, {v.id}, kept),
                   "The replica in " + kept + " stays, but can be recovered only by hand");
   }

@@ -12,7 +12,9 @@ status keep_detached_volumes(const context& ctx, const state_view& s, const std:
                              const std::vector<attached_volume>& attached);
 /// Moves the volumes that were attached in a time that the records have lost out of the instance's
 /// replica `store`. They stay in directories of their own, which `incus admin recover` offers.
-status keep_forgotten_volumes(const context& ctx, const instance& i, const std::string& store);
+/// @param is_newer the replica is promoted because it is newer than the instance's files
+status keep_forgotten_volumes(const context& ctx, const instance& i, const std::string& store,
+                              bool is_newer);
 /// Records the age of this member's kept volumes, completes interrupted promotions, and moves the
 /// kept volumes that are no longer needed to the trash.
 void maintain_volume_replicas(const context& ctx);

@@ -7,10 +7,13 @@
 #include <chrono>
 #include <filesystem>
 #include <format>
+#include <unistd.h>
 
 namespace muster::instances {
 
 namespace {
+
+constexpr const char* forgotten_mark_name = "/forgotten";
 
 std::string claims_directory(const std::string& data_dir) {
   return data_dir + paths::provenance + "/replicas";
@@ -45,6 +48,23 @@ bool has_replica_claim(const std::string& data_dir, const std::string& instance,
                        std::uint64_t volume) {
   const auto text = storage::read_file(claim_path(data_dir, instance));
   return text && (volume == 0 || text->contains(claim_line(volume)));
+}
+
+status mark_forgotten(const std::string& store) {
+  return is_forgotten(store) ? ok() : storage::write_file_durably(store + forgotten_mark_name, "");
+}
+
+bool is_forgotten(const std::string& store) {
+  return ::access((store + forgotten_mark_name).c_str(), F_OK) == 0;
+}
+
+status unmark_forgotten(const std::string& store) {
+  std::error_code failed;
+  if (std::filesystem::remove(store + forgotten_mark_name, failed))
+    return storage::sync_directory(store);
+  if (!failed) return ok();
+  return fail(errc::refused,
+              "Failed to remove " + store + forgotten_mark_name + ": " + failed.message());
 }
 
 void prune_replica_claims(const std::string& data_dir, const std::set<std::string>& stored) {

@@ -18,6 +18,11 @@ status note_replica_claim(const std::string& data_dir, const std::string& instan
 /// @param volume the id of a volume that must be noted too, or 0
 bool has_replica_claim(const std::string& data_dir, const std::string& instance,
                        std::uint64_t volume);
+/// Marks the directory of a volume's replica as being from a time that the records have lost. The
+/// mark outlasts later notes of the same id, so that only an operator takes the replica over.
+status mark_forgotten(const std::string& store);
+bool is_forgotten(const std::string& store);
+status unmark_forgotten(const std::string& store);
 /// Deletes the notes of the instances that are not in `stored`. Keeps the notes of the last hour,
 /// because a note is written before the directory of its replica is created.
 void prune_replica_claims(const std::string& data_dir, const std::set<std::string>& stored);

@@ -3,6 +3,7 @@
 #include "schemas/attached_volumes.hpp"
 #include "schemas/box/container_name.hpp"
 #include "schemas/row_scopes.hpp"
+#include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/instances/row_files.hpp"

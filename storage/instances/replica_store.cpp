@@ -109,7 +109,8 @@ status claim_store(const std::string& data_dir, const std::string& store,
 bool is_own_store(const std::string& data_dir, const std::string& store,
                   const std::string& cluster) {
   const auto text = storage::read_file(store + ownership_file_name);
-  return text && ownership_file_has(*text, "life", storage::lineage_id_of(data_dir)) &&
+  return text && !is_forgotten(store) &&
+         ownership_file_has(*text, "life", storage::lineage_id_of(data_dir)) &&
          (cluster.empty() || ownership_file_has(*text, "cluster", cluster)) &&
          (!ownership_file_has(*text, "noted", "true") ||  // from an earlier release
           has_replica_claim(data_dir, instance_in_ownership_file(*text), kept_volume_id(store)));

@@ -3,6 +3,7 @@ import glob
 import os
 import pathlib
 import re
+import shutil
 import time
 import unittest
 
@@ -19,16 +20,20 @@ class ForgottenReplicas(DisasterTest):
     def copy_all_but_the_replicas(self):
         return self.copy_servers({self.owner: [self.owner.dir, self.disk_of(self.owner)], self.holder: [self.holder.dir]})
 
-    def boot_from(self, put_back):
-        """The owner gives the lost ids to other objects before the replica member returns."""
+    def boot_from(self, put_back, is_late=True):
+        """The owner gives the lost ids to other objects before the replica member returns. A late boot comes after the time that a replica counts as in use."""
         put_back()
-        for replica in glob.glob(f"{self.disk_of(self.holder)}/replicas/*"):
+        for replica in glob.glob(f"{self.disk_of(self.holder)}/replicas/*") if is_late else ():
             os.utime(replica, (time.time() - 3600,) * 2)
         self.owner.power_on()
         for number in range(8):
             self.incus("profile", "create", f"later-{number}")
         self.holder.power_on()
         time.sleep(MAINTENANCE_S)
+
+    def create_btrfs_pool(self):
+        for target in (*(f"--target {server.name} size=512MiB" for server in self.cluster.members), ""):
+            self.incus("storage", "create", "fast", "btrfs", *target.split())
 
     def promote_newer_replica(self):
         self.wait_problem("replica_is_newer")
@@ -56,7 +61,8 @@ class ForgottenReplicas(DisasterTest):
         self.muster("replica", "promote", "db")
         self.assertEqual((self.text_of("db"), self.text_of(("data", "logs"))), (text, self.texts["data", "logs"]))
 
-    def test_instance_waits_for_a_replica_that_was_turned_on_again_after_the_copy(self):
+    def turn_replica_on_again(self):
+        """Returns the text that only the replica has after the rollback, and the function that sets the servers back."""
         self.launch("db", self.owner, REPLICATED)
         self.sync("db")
         self.incus("config", "unset", "db", "cluster.replicas")
@@ -64,9 +70,39 @@ class ForgottenReplicas(DisasterTest):
         self.incus("config", "set", "db", "cluster.replicas=1")
         newer = self.write("db")
         self.sync("db")
-        self.boot_from(put_back)
+        return newer, put_back
+
+    def test_instance_waits_for_a_replica_that_was_turned_on_again_after_the_copy(self):
+        newer, put_back = self.turn_replica_on_again()
+        self.boot_from(put_back, is_late=False)
         self.promote_newer_replica()
         self.assertEqual(self.text_of("db"), newer)
+
+    def test_replica_that_was_turned_off_is_offered_if_the_instance_has_lost_its_files(self):
+        newer, put_back = self.turn_replica_on_again()
+        self.boot_from(lambda: (put_back(), shutil.rmtree(f"{self.disk_of(self.owner)}/containers")))
+        wait_for(lambda: any("replica of instance default/db" in one["cause"] for one in self.problems("files_unlisted")), DEADLINE_S, 0.5)
+        self.recover_files(self.holder)
+        self.muster("replica", "promote", "db")
+        self.assertEqual(self.text_of("db"), newer)
+
+    def test_promoted_btrfs_volume_starts_although_its_position_is_later_than_the_record(self):
+        self.create_btrfs_pool()
+        self.launch("db", self.owner, REPLICATED, "fast", volume="logs")
+        self.sync("db")
+        put_back = self.copy_servers({self.owner: [self.owner.dir], self.holder: [self.holder.dir]})
+        for number in range(3):
+            self.incus("storage", "volume", "snapshot", "create", "fast", "logs", f"later-{number}")
+            self.wait_until_idle(self.owner)
+        newer = self.write_volume("logs", "fast")
+        self.sync("db")
+        self.holder.power_off()
+        shutil.move(image := f"{self.holder.dir}/disks/fast.img", f"{self.holder.dir}.img")
+        self.boot_from(lambda: (put_back(), shutil.move(f"{self.holder.dir}.img", image)))
+        self.promote_newer_replica()
+        self.error_of("PUT", "/1.0/instances/db/state", {"action": "start"})  # the promotion may have started the instance
+        self.wait_running("db")
+        self.assertEqual(self.text_of(("fast", "logs")), newer)
 
     def test_promotion_spares_the_volumes_that_were_attached_after_the_copy(self):
         self.launch("db", self.owner, REPLICATED)
@@ -83,13 +119,17 @@ class ForgottenReplicas(DisasterTest):
         wait_for(lambda: any("replica in " in one["cause"] and "default/newer" in one["cause"] for one in self.problems("files_unlisted")), DEADLINE_S, 0.5)
         refusal = self.holder.unix().ask("POST", "/internal/recover/import", {"pools": [{"name": "data"}]}).json["error"]
         kept, = re.findall(r'directory (\S+) cannot be recovered \(it is a replica of the storage volume "older"', refusal)
+        self.error_of("PUT", "/1.0/instances/db/state", {"action": "stop", "force": True})
+        for line in ("move db --target n1", "storage volume attach data older db older /older", "config set db cluster.replicas=1"):
+            self.incus(*line.split())
+        self.sync("db")
+        time.sleep(MAINTENANCE_S)
         self.assertEqual(pathlib.Path(kept, "volume/files/text").read_text(), self.texts["data", "older"])
         self.muster("replica", "promote", "data/newer")
         self.assertEqual(self.text_of(("data", "newer")), self.texts["data", "newer"])
 
     def test_replica_of_a_deleted_instance_goes_from_a_pool_that_is_mounted_after_the_boot(self):
-        for target in (*(f"--target {server.name} size=512MiB" for server in self.cluster.members), ""):
-            self.incus("storage", "create", "fast", "btrfs", *target.split())
+        self.create_btrfs_pool()
         self.launch("db", self.owner, REPLICATED, "fast")
         self.sync("db")
         self.holder.power_off()

@@ -47,16 +47,16 @@ bool is_instance_replica_needed(const state_view& s, member_id self, stored_repl
          is_recorded_offline(s, i.owner);
 }
 
-bool is_volume_replica_needed(const state_view& s, member_id self, const std::string& data_dir,
-                              stored_replica& replica) {
+bool is_volume_replica_needed(const state_view& s, member_id self, stored_replica& replica) {
   const object_id id{replica.sync.volumes.front().id};
   for (const auto& v : s.all<volume>()) {
     if (v.head.id != id) continue;
     if (!replica.records) replica.records = instances::replica_records_of(s, v);
-    if (replica_on(s, id, self)) return false;
-    if (has_lost_files(s, v) || awaits_promotion(s, v) || is_recorded_offline(s, v.owner))
+    const bool is_recorded = replica_on(s, id, self).has_value();
+    if (!is_recorded &&
+        (has_lost_files(s, v) || awaits_promotion(s, v) || is_recorded_offline(s, v.owner)))
       return true;
-    if (instances::has_replica_claim(data_dir, replica.sync.instance, id.value)) return false;
+    if (!instances::is_forgotten(replica.store)) return false;
     replica.records =
         fail(errc::conflict, "it is a replica of the storage volume " + in_quotes(v.name) +
                                  " from a time that the records have lost, and may "
@@ -184,9 +184,16 @@ std::vector<stored_replica> find_offered_replicas(const state_view& s, member_id
   const auto uuid = s.only<cluster>().value_or(cluster{}).uuid;
   std::vector<stored_replica> all;
   for (auto& replica : instances::find_stored_replicas(data_dir, storage::own_pools(data_dir))) {
-    if (replica.sync.cluster != uuid || instances::is_own_store(data_dir, replica.store)) continue;
+    // A former replica that is about to be discarded can have become the only copy.
+    const auto lacks_files = [&](const instance& i) {
+      return i.head.id == replica.instance_id && i.owner != self && has_lost_files(s, i);
+    };
+    if (replica.sync.cluster != uuid ||
+        (instances::is_own_store(data_dir, replica.store) &&
+         std::ranges::none_of(s.referring<instance>(by_uuid(replica.sync.instance)), lacks_files)))
+      continue;
     if (replica.instance_id ? is_instance_replica_needed(s, self, replica)
-                            : is_volume_replica_needed(s, self, data_dir, replica))
+                            : is_volume_replica_needed(s, self, replica))
       all.push_back(std::move(replica));
   }
   return all;
@@ -212,6 +219,7 @@ status adopt_offered_replica(const context& ctx, const caller& by, const stored_
     MUSTER_TRY(record_missing_volumes(ctx, by, unsynced));
   }
   MUSTER_TRY(ctx.submit(by, *std::move(command)));
+  MUSTER_TRY(instances::unmark_forgotten(replica.store));
   return instances::claim_store(ctx.server().data_dir(), replica.store, replica.sync.cluster,
                                 replica.sync.instance);
 }

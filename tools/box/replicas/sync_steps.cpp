@@ -6,6 +6,7 @@
 #include "storage/identity.hpp"
 #include "storage/instances/arrivals.hpp"
 #include "storage/instances/file_server_locks.hpp"
+#include "storage/instances/position_files.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/instances/trash.hpp"
 #include "storage/owners/provenance.hpp"
@@ -154,6 +155,8 @@ status install_volume_directory(const std::string& incoming, const std::string& 
   ::chmod(above.c_str(), passage);
   for (const char* of_old : {record_name, replaced_name, lost_name})
     fs::remove(incoming + of_old, failed);
+  // The snapshot of a subvolume includes the position, which a recorded promotion outranks.
+  MUSTER_TRY(forget_position(incoming));
   who.birth = storage::record_creation(data_dir, there);
   MUSTER_TRY(store_container_identity(incoming, who));
   if (storage::rename_tree(incoming, there) != 0) return creation_failure(there);

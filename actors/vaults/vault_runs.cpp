@@ -312,14 +312,18 @@ status request_check(const context& ctx, const vault_job& job, const vault& v,
   });
   if (it == all->end())
     return fail(errc::not_found, "the vault has no backup of the instance or volume");
-  auto who = s->by_name<member>({}, n.owner);
+  const auto owner = s->by_name<member>({}, n.owner);
+  const calls::check_backup request{{v.head.id, job.id()}, it->id};
+  job.progress("Checking " + n.shown, 1, 1);
   // Verify on this member if the owner is unavailable. Also do so if the owner may run an earlier
   // release, because such a release verifies a backup by restoring it into a pool.
-  if (!who || !ctx.online().contains(who->id()) || !supports(*s, feature::extended_vaults))
-    who = s->row<member>({}, {ctx.server().self().value});
-  job.progress("Checking " + n.shown, 1, 1);
-  return request_vault_work(ctx, job, who.value_or(member{}),
-                            calls::check_backup{{v.head.id, job.id()}, it->id});
+  if (owner && ctx.online().contains(owner->id()) && supports(*s, feature::extended_vaults)) {
+    auto checked = request_vault_work(ctx, job, *owner, request);
+    // The loss of the owner during the check says nothing about the backup.
+    if (checked || ctx.online().contains(owner->id())) return checked;
+  }
+  const auto self = s->row<member>({}, {ctx.server().self().value});
+  return request_vault_work(ctx, job, self.value_or(member{}), request);
 }
 
 /// Resumes a paused vault. A vault whose creation was interrupted needs its repository for that.

@@ -287,6 +287,19 @@ class Losses(unittest.TestCase):
             self.assertRegex(c.vault("run", "nas"), "Backed up default/c1 on n[12]")
             self.assertEqual(c[0].unix().get("/1.0/cluster/members/n3").metadata["status"], "Online")
 
+    def test_check_passes_on_another_member_if_the_owner_is_lost_meanwhile(self) -> None:
+        with VaultHosts() as c, ThreadPoolExecutor() as pool:
+            c.incus("config", "set", "cluster.offline_threshold=10")
+            c.incus("init", "tiny", "c1", "--target", "n3", given="")
+            c.create("nas")
+            c.vault("run", "nas")
+            c[2].replace_file(shutil.which("restic"), "#!/bin/sh\nexec sleep 599\n")
+            check = pool.submit(c.vault, "check", "nas")
+            wait_for(lambda: "sleep 599" in c[2].command_lines("sleep"), 60, 0.2)
+            c[2].power_off()
+            self.assertIn("was read completely", check.result())
+            self.assertNotIn("could not be restored", c.warnings())
+
     def test_write_whose_timestamp_a_power_cut_has_lost_is_backed_up(self) -> None:
         """The test writes to the pool's image, so the file gets new content and keeps its inode."""
         old, new = os.urandom(4096).hex().encode(), os.urandom(4096).hex().encode()

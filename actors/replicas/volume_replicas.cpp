@@ -137,6 +137,25 @@ void report_missing_copies(const context& ctx, const acting_member& me,
   }
 }
 
+/// Marks the replicas of the volumes that were detached from the instance after the last change of
+/// their records. The records have lost that time, so a later sync would discard the later writes.
+status mark_later_detached_volumes(const context& ctx, const instance& i,
+                                   const std::string& cluster) {
+  const auto s = ctx.server().local_view();
+  const auto attached = volumes_of(*s, i);
+  for (const auto& [id, copies] : find_volume_copies(ctx.server().data_dir(), cluster)) {
+    const auto v = volume_with_id(*s, id);
+    if (!v || !check_not_held(*s, *v)) continue;  // a held volume waits for its replica
+    const bool is_attached = std::ranges::any_of(
+        attached, [&](const attached_volume& one) { return one.row.head.id == v->head.id; });
+    for (const auto& copy : copies)
+      if (copy.is_kept && copy.sync.instance == i.uuid &&
+          (is_attached || copy.sync.received_ms > v->head.modified_ms))
+        MUSTER_TRY(instances::mark_forgotten(copy.store));
+  }
+  return ok();
+}
+
 }  // namespace
 
 status keep_detached_volumes(const context& ctx, const state_view& s, const std::string& store,
@@ -157,6 +176,7 @@ status keep_forgotten_volumes(const context& ctx, const instance& i, const std::
   const auto sync = instances::load_sync_manifest(store, instances::manifest_name);
   if (!sync || sync->instance != i.uuid || !instances::has_replica_claim(data_dir, i.uuid, 0))
     return ok();
+  if (is_newer) MUSTER_TRY(mark_later_detached_volumes(ctx, i, sync->cluster));
   for (const auto& v : sync->volumes) {
     if (!is_newer && instances::has_replica_claim(data_dir, i.uuid, v.id)) continue;
     MUSTER_TRY(ctx.server().wait_readable());

@@ -104,6 +104,28 @@ class ForgottenReplicas(DisasterTest):
         self.wait_running("db")
         self.assertEqual(self.text_of(("fast", "logs")), newer)
 
+    def test_promotion_and_a_move_back_keep_a_later_detached_volume_and_the_replaced_files(self):
+        older = self.launch("db", self.owner, REPLICATED, volume="logs")
+        self.sync("db")
+        put_back = self.copy_all_but_the_replicas()
+        self.write("db")
+        later = self.write_volume("logs")
+        self.sync("db")
+        self.incus("config", "device", "remove", "db", "data")
+        self.sync("db")
+        self.boot_from(put_back)
+        self.promote_newer_replica()
+        self.error_of("PUT", "/1.0/instances/db/state", {"action": "stop", "force": True})
+        self.api.done("POST", "/1.0/instances/db?target=n1", {"migration": True})
+        self.incus("storage", "volume", "attach", "data", "logs", "db", "data", "/data")
+        self.sync("db")
+        time.sleep(MAINTENANCE_S)
+        kept, = wait_for(lambda: [path for one in self.problems("files_unlisted") for path in re.findall(r"replica in (\S+\d)", one["cause"])],
+                         DEADLINE_S, 0.5)
+        self.assertEqual(pathlib.Path(kept, "volume/files/text").read_text(), later)
+        self.muster("undelete", "db-before-failover")
+        self.assertEqual(self.text_of("db-before-failover"), older)
+
     def test_promotion_spares_the_volumes_that_were_attached_after_the_copy(self):
         self.launch("db", self.owner, REPLICATED)
         self.create_volume("older", self.owner)

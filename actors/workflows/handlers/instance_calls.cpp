@@ -14,6 +14,7 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/move_state.hpp"
 #include "storage/instances/output_log.hpp"
+#include "storage/instances/trash.hpp"
 
 namespace muster::workflows {
 
@@ -41,6 +42,8 @@ status serve(const context& ctx, const rpc::incoming& from, const calls::receive
   if (i->owner == ctx.server().self())
     return fail(errc::conflict, "The instance is already on this member");
   MUSTER_TRY(instances::set_lost_move_aside(*i, ctx.server().self(), ctx.server().data_dir()));
+  // The arrival discards the files from before a failover, if this member has not done so yet.
+  MUSTER_TRY(instances::note_if_lost(ctx.server().data_dir(), *i));
   const auto unpack = [&](const part_source& read) {
     const auto box = replicas::arriving_container(
         ctx, state::with_pool_after_move(*ctx.server().local_view(), *i));

@@ -27,6 +27,7 @@
 #include "storage/data_layout.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/identity.hpp"
+#include "storage/instances/trash.hpp"
 #include "storage/instances/vm_files.hpp"
 
 #include <fcntl.h>
@@ -317,6 +318,7 @@ status receive_live_move(const context& ctx, const caller& by, const instance& i
     return fail(errc::refused,
                 "The instance cannot run on \"" + ctx.server().name() + "\": " + why);
   MUSTER_TRY(instances::set_lost_move_aside(i, ctx.server().self(), box.data_dir));
+  MUSTER_TRY(instances::note_if_lost(box.data_dir, i));
   if (const auto pool = move_state_of(i).new_pool.value_or("");
       !pool.empty() && pool != instances::pool_of(box.data_dir, box.id))
     return fail(errc::refused, "\"" + ctx.server().name() +

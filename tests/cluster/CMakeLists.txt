@@ -60,7 +60,7 @@ set(core_of_web_images WebImages.test_by_name_and_by_fingerprint)
 
 set(serial crowd failover replicas replicas_in_dir_pools snapshot)  # they measure time, or keep both cores busy
 set(busy data_dir healing joins large_cluster power quorum roles scriptlets security stream_sweep upgrade uplinks)
-set(longest advisories healing images keep kept lost_moves metacharacters promotion protection remake rollbacks snapshot unseen_failures volumes)  # they begin first
+set(longest advisories forgotten_replicas healing images keep kept lost_moves metacharacters promotion protection remake rollbacks snapshot unseen_failures volumes)  # they begin first
 set(with_client forgotten_replicas former_members lost_moves procedures rollbacks surviving_disks certificate network_extensions device_extensions server_extensions files join_values members removal sql stream_sweep uplinks)
 
 file(GLOB tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)

@@ -125,8 +125,8 @@ status check_nothing_newer_noted(const context& ctx, const instance& i) {
   return fail(errc::refused, "the instance already waits for a newer state: see \"muster status\"");
 }
 
-/// Returns whether the instance may have run since the sync of a replica that its starts have not
-/// been compared with.
+/// Returns whether the instance may have run since the replica's sync. The sync history cannot
+/// tell, because a start checks only the replicas that the record lists.
 bool may_have_run_since(const state_view& s, const instance& i,
                         const instances::reported_replica& replica) {
   return check_nothing_held(s, i).ok() &&
@@ -155,7 +155,7 @@ status compare_replica(const context& ctx, const instance& i, member_id on,
   const auto history = instances::load_sync_history(directory, i.head.id, *generation);
   MUSTER_TRY(history);
   const bool is_unexpected = replica && !std::ranges::contains(i.holders, on);
-  // The member that has sent such a replica may have later files, which take precedence.
+  // This replica is from a lost failover or move, whose target may still have later files.
   if (is_unexpected && replica->of.generation > std::max(*generation, i.generation))
     MUSTER_TRY(check_nothing_newer_noted(ctx, i));
   const bool has_diverged = history->unverified.contains(on) ||

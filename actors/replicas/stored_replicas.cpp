@@ -134,7 +134,7 @@ void update_replica_records(const state_view& s, const instance& i, const std::s
 /// Stores what a promotion needs beside the replica's files.
 void prepare_for_promotion(const context& ctx, const state_view& s, const instance& i,
                            const found_store& store) {
-  // Only the replica's present records describe such volumes.
+  // This must precede the update of the records, which would no longer list those volumes.
   const auto kept = keep_forgotten_volumes(ctx, i, store.dir, false);
   warn_on_error(kept, "Failed to check the volumes of the replica in " + store.dir);
   if (kept) update_replica_records(s, i, store.dir);

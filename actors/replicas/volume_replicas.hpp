@@ -10,8 +10,8 @@ namespace muster::replicas {
 /// @param attached the volumes that stay in the instance's replica
 status keep_detached_volumes(const context& ctx, const state_view& s, const std::string& store,
                              const std::vector<attached_volume>& attached);
-/// Moves the volumes that were attached in a time that the records have lost out of the instance's
-/// replica `store`. They stay in directories of their own, which `incus admin recover` offers.
+/// Takes out of the instance's replica in `store` the volumes whose attachment a rollback of the
+/// records has undone. Each volume gets a directory of its own, which `incus admin recover` offers.
 /// @param is_newer the replica is promoted because it is newer than the instance's files
 status keep_forgotten_volumes(const context& ctx, const instance& i, const std::string& store,
                               bool is_newer);

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-/// Notes in the data directory whose replicas this server has accepted. A rollback of the cluster's
-/// records also removes the later notes, while a pool on another disk keeps the replicas. A replica
-/// without a note may be the only copy of its data, although no record asks for it.
+/// The data directory has a note for each replica that this server has accepted. A rollback of that
+/// directory removes the later notes, while a pool on another disk keeps the replicas. A replica
+/// without a note may therefore be the only copy of its data, although no record asks for it.
 namespace muster::instances {
 
 /// Notes durably that this server stores replicas of the instance, and of these volumes.

@@ -111,7 +111,7 @@ std::string recover_files(api& a, const request& r, const state_view& s,
       return "; " + std::string(name_of(one.was.row)) + ": " + stored.error().detail;
   std::map<std::string, const lost_one*> volumes_left;  // by title; null once a copy is recovered
   const auto recover = [&](const lost_one& one) -> status {
-    // The disk would attach another volume of that name.
+    // If a copy's volume was not recovered, its disk would attach another volume of that name.
     for (const auto& [title, v] : volumes_left)
       if (v != nullptr && instances::is_instance_copy(one) && instances::names_volume(s, one, *v))
         return fail(errc::refused, "its " + title + " must be recovered first");

@@ -1,6 +1,7 @@
 #include "actors/replicas/inherited_replicas.hpp"
 
 #include "actors/replicas/calls.hpp"
+#include "actors/replicas/volume_replicas.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/features.hpp"
@@ -57,9 +58,38 @@ bool may_claim(const context& ctx, const acting_member& me,
     return replica.sync.of.generation < i->generation && has_own_files(*me.view, *i);
   if (i) return offer_to_owner(ctx, *me.view, *i, replica.sync).ok();
   if (is_contained_in_recovered_instance(*me.view, replica)) return true;
-  return std::ranges::any_of(replica.sync.volumes, [&](const instances::synced_volume& v) {
-    return replica_on(*me.view, {v.id}, me.self).has_value();
+  if (replica.instance_id) return false;
+  // A kept volume that neither the records nor the notes know may be newer than its owner's files.
+  const auto record = replica_on(*me.view, {replica.sync.volumes.front().id}, me.self);
+  return record && (record->kept_ms == replica.sync.received_ms ||
+                    instances::is_from_before_join(ctx.server().data_dir(), replica.store));
+}
+
+/// Returns whether the records expect volumes on this member that are still in the replica of an
+/// instance without a record. A lost volume stays in that replica, and is adopted with it.
+bool has_expected_volumes(const context& ctx, const acting_member& me,
+                          const instances::stored_replica& replica) {
+  if (!replica.instance_id || instance_of_sync(*me.view, replica.instance_id, replica.sync) ||
+      !instances::is_from_before_join(ctx.server().data_dir(), replica.store))
+    return false;
+  bool is_expected = false;
+  for (const auto& synced : replica.sync.volumes) {
+    const auto v = volume_with_id(*me.view, synced.id);
+    if (v && has_lost_files(*me.view, *v)) return false;
+    is_expected = is_expected || replica_on(*me.view, {synced.id}, me.self);
+  }
+  return is_expected;
+}
+
+/// Returns the replicas of this cluster that this member has neither claimed nor marked.
+std::vector<instances::stored_replica> find_unclaimed_replicas(const std::string& data_dir,
+                                                               const std::string& cluster) {
+  auto all = instances::find_stored_replicas(data_dir, storage::own_pools(data_dir));
+  std::erase_if(all, [&](const instances::stored_replica& replica) {
+    return replica.sync.cluster != cluster || instances::is_own_store(data_dir, replica.store) ||
+           instances::is_forgotten(replica.store);
   });
+  return all;
 }
 
 }  // namespace
@@ -97,17 +127,21 @@ void claim_inherited_replicas(const context& ctx) {
   const auto& data_dir = ctx.server().data_dir();
   const auto me = ctx.server().acting();
   if (!me || !supports(*me->view, feature::surviving_disks)) return;
-  for (const auto& replica :
-       instances::find_stored_replicas(data_dir, storage::own_pools(data_dir))) {
-    if (replica.sync.cluster != me->cluster || instances::is_own_store(data_dir, replica.store) ||
-        instances::is_forgotten(replica.store))
-      continue;
-    const auto& uuid = replica.sync.instance;
-    if (may_claim(ctx, *me, replica))
-      warn_on_error(instances::claim_store(data_dir, replica.store, me->cluster, uuid),
-                    "Failed to take over the replica in " + replica.store);
-    else if (!replica.instance_id &&
-             !instances::has_replica_claim(data_dir, uuid, replica.sync.volumes.front().id))
+  const auto unclaimed = find_unclaimed_replicas(data_dir, me->cluster);
+  // A mark is permanent, so it must not rest on stale records.
+  if (unclaimed.empty() || !ctx.server().wait_readable()) return;
+  const auto me_now = ctx.server().acting();
+  if (!me_now) return;
+  for (const auto& replica : unclaimed)
+    if (has_expected_volumes(ctx, *me_now, replica))
+      warn_on_error(keep_detached_volumes(ctx, *me_now->view, replica.store, {}),
+                    "Failed to take the volumes out of the replica in " + replica.store);
+  for (const auto& replica : find_unclaimed_replicas(data_dir, me->cluster)) {
+    if (may_claim(ctx, *me_now, replica))
+      warn_on_error(
+          instances::claim_store(data_dir, replica.store, me->cluster, replica.sync.instance),
+          "Failed to take over the replica in " + replica.store);
+    else if (!replica.instance_id)
       warn_on_error(instances::mark_forgotten(replica.store),
                     "Failed to mark the replica in " + replica.store);
   }

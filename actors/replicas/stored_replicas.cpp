@@ -89,7 +89,8 @@ result<std::string> store_for(const context& ctx, const instance& i, const std::
   std::vector<std::uint64_t> attached;
   for (const auto& v : volumes_of(*ctx.server().local_view(), i))
     attached.push_back(v.row.head.id.value);
-  MUSTER_TRY(instances::note_replica_claim(data_dir, i.uuid, attached));
+  MUSTER_TRY(
+      instances::note_replica_claim(data_dir, instances::claim_name(store, i.uuid), attached));
   return store;
 }
 
@@ -147,7 +148,8 @@ void note_received_sync(const context& ctx, const instance& i, const found_store
   std::vector<std::uint64_t> synced;
   if (const auto sync = instances::load_sync_manifest(store.dir, instances::manifest_name))
     for (const auto& v : sync->volumes) synced.push_back(v.id);
-  ignore_error(instances::note_replica_claim(ctx.server().data_dir(), i.uuid, synced),
+  ignore_error(instances::note_replica_claim(ctx.server().data_dir(),
+                                             instances::claim_name(store.dir, i.uuid), synced),
                "the next sync tries again, and a replica without a note stays");
   const auto s = ctx.server().local_view();
   const auto now = s->row<instance>(i.head.project, i.head.id);

@@ -70,12 +70,6 @@ storage::resource_lock lock_volume_replica(std::uint64_t volume, clock::time_poi
   return {storage::lock_kind::replica_store, std::to_string(volume), deadline};
 }
 
-std::optional<volume> volume_with_id(const state_view& s, std::uint64_t id) {
-  for (const auto& in : s.all<project>())
-    if (auto v = s.row<volume>({in.head.id.value}, {id})) return v;
-  return std::nullopt;
-}
-
 status discard_kept_volume(const context& ctx, const volume_copy& copy) {
   ctx.log("info", "Moving the replica in " + copy.store + " to the trash");
   return instances::move_to_pool_trash(ctx.server().data_dir(), copy.pool, copy.store);
@@ -158,6 +152,23 @@ status mark_later_detached_volumes(const context& ctx, const instance& i,
 
 }  // namespace
 
+std::optional<volume> volume_with_id(const state_view& s, std::uint64_t id) {
+  for (const auto& in : s.all<project>())
+    if (auto v = s.row<volume>({in.head.id.value}, {id})) return v;
+  return std::nullopt;
+}
+
+status set_volume_aside(const std::string& store, const instances::sync_manifest& sync,
+                        std::uint64_t volume) {
+  MUSTER_TRY(box::run(box::detach_volumes{store, {std::to_string(volume)}}, kept_volume_timeout));
+  const auto kept = instances::kept_volume_store(store, volume, sync);
+  if (::access(kept.c_str(), F_OK) != 0) return ok();  // the replica had no files of the volume
+  MUSTER_TRY(instances::mark_forgotten(kept));
+  warn_on_error(instances::copy_volume_records(store, {volume}, kept),
+                "The replica in " + kept + " stays, but can be recovered only by hand");
+  return ok();
+}
+
 status keep_detached_volumes(const context& ctx, const state_view& s, const std::string& store,
                              const std::vector<attached_volume>& attached) {
   const auto sync = instances::load_sync_manifest(store, instances::manifest_name);
@@ -174,11 +185,12 @@ status keep_forgotten_volumes(const context& ctx, const instance& i, const std::
                               bool is_newer) {
   const auto& data_dir = ctx.server().data_dir();
   const auto sync = instances::load_sync_manifest(store, instances::manifest_name);
-  if (!sync || sync->instance != i.uuid || !instances::has_replica_claim(data_dir, i.uuid, 0))
+  const auto claim = instances::claim_name(store, i.uuid);
+  if (!sync || sync->instance != i.uuid || !instances::has_replica_claim(data_dir, claim, 0))
     return ok();
   if (is_newer) MUSTER_TRY(mark_later_detached_volumes(ctx, i, sync->cluster));
   for (const auto& v : sync->volumes) {
-    if (!is_newer && instances::has_replica_claim(data_dir, i.uuid, v.id)) continue;
+    if (!is_newer && instances::has_replica_claim(data_dir, claim, v.id)) continue;
     MUSTER_TRY(ctx.server().wait_readable());
     const auto s = ctx.server().local_view();
     const auto row = volume_with_id(*s, v.id);
@@ -189,12 +201,7 @@ status keep_forgotten_volumes(const context& ctx, const instance& i, const std::
         std::ranges::any_of(volumes_of(*s, s->row<instance>(i.head.project, i.head.id).value_or(i)),
                             [&](const auto& one) { return one.row.head.id.value == v.id; }))
       continue;
-    MUSTER_TRY(box::run(box::detach_volumes{store, {std::to_string(v.id)}}, kept_volume_timeout));
-    const auto kept = instances::kept_volume_store(store, v.id, *sync);
-    if (::access(kept.c_str(), F_OK) != 0) continue;  // the replica had no files of the volume
-    MUSTER_TRY(instances::mark_forgotten(kept));
-    warn_on_error(instances::copy_volume_records(store, {v.id}, kept),
-                  "The replica in " + kept + " stays, but can be recovered only by hand");
+    MUSTER_TRY(set_volume_aside(store, *sync, v.id));
   }
   return ok();
 }

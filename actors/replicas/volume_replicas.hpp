@@ -1,11 +1,17 @@
 #pragma once
 #include "actors/replicas/context.hpp"
 #include "schemas/attached_volumes.hpp"
+#include "storage/instances/replicas_core.hpp"
 
 /// The replicas of custom volumes on a replica member. Such a replica is a part of an instance's
 /// replica while the instance has the volume, and is kept by itself afterwards.
 namespace muster::replicas {
 
+std::optional<volume> volume_with_id(const state_view& s, std::uint64_t id);
+/// Takes a volume out of the instance's replica in `store`, whose manifest is `sync`. The volume
+/// gets a directory of its own, which stays until an operator recovers or deletes it.
+status set_volume_aside(const std::string& store, const instances::sync_manifest& sync,
+                        std::uint64_t volume);
 /// Takes the volumes out of the instance's replica in `store` that this member must keep.
 /// @param attached the volumes that stay in the instance's replica
 status keep_detached_volumes(const context& ctx, const state_view& s, const std::string& store,

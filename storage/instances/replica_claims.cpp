@@ -19,17 +19,21 @@ std::string claims_directory(const std::string& data_dir) {
   return data_dir + paths::provenance + "/replicas";
 }
 
-std::string claim_path(const std::string& data_dir, const std::string& instance) {
-  return claims_directory(data_dir) + "/of-" + instance;
+std::string claim_path(const std::string& data_dir, const std::string& claim) {
+  return claims_directory(data_dir) + "/of-" + claim;
 }
 
 std::string claim_line(std::uint64_t volume) { return std::format("volume {}\n", volume); }
 
 }  // namespace
 
-status note_replica_claim(const std::string& data_dir, const std::string& instance,
+std::string claim_name(const std::string& store, const std::string& instance) {
+  return instance + "-" + std::filesystem::path(store).filename().string();
+}
+
+status note_replica_claim(const std::string& data_dir, const std::string& claim,
                           const std::vector<std::uint64_t>& volumes) {
-  const auto path = claim_path(data_dir, instance);
+  const auto path = claim_path(data_dir, claim);
   const storage::resource_lock alone(storage::lock_kind::record_file, path,
                                      storage::brief_lock_timeout);
   MUSTER_TRY(alone);
@@ -44,9 +48,9 @@ status note_replica_claim(const std::string& data_dir, const std::string& instan
   return storage::write_file_durably(path, text);
 }
 
-bool has_replica_claim(const std::string& data_dir, const std::string& instance,
+bool has_replica_claim(const std::string& data_dir, const std::string& claim,
                        std::uint64_t volume) {
-  const auto text = storage::read_file(claim_path(data_dir, instance));
+  const auto text = storage::read_file(claim_path(data_dir, claim));
   return text && (volume == 0 || text->contains(claim_line(volume)));
 }
 
@@ -69,7 +73,7 @@ status unmark_forgotten(const std::string& store) {
 
 void prune_replica_claims(const std::string& data_dir, const std::set<std::string>& stored) {
   std::set<std::string> wanted;
-  for (const auto& instance : stored) wanted.insert(claim_path(data_dir, instance));
+  for (const auto& claim : stored) wanted.insert(claim_path(data_dir, claim));
   const auto oldest_kept = std::filesystem::file_time_type::clock::now() - std::chrono::hours(1);
   std::error_code tried_again_later;
   for (const auto& entry :

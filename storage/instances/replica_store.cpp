@@ -1,6 +1,5 @@
 #include "storage/instances/replica_store.hpp"
 
-#include "schemas/basic/units.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/driver_volumes/anchors.hpp"
@@ -41,11 +40,11 @@ std::string instance_in_ownership_file(const std::string& whose) {
   return whose.substr(at + key.size(), whose.find('\n', at + 1) - at - key.size());
 }
 
-/// Returns the id of the volume that the store keeps without its instance, or 0.
-std::uint64_t kept_volume_id(const std::string& store) {
-  const auto name = std::filesystem::path(store).filename().string();
-  if (!is_kept_volume_store(name)) return 0;
-  return units::number(name.substr(1, name.find('-') - 1)).value_or(0);
+/// Returns the data directory whose pool contains the replica store.
+result<std::string> data_directory_of(const std::string& store) {
+  const auto pools = std::filesystem::path(store).parent_path().parent_path().parent_path();
+  if (pools.string().ends_with(paths::pools)) return pools.parent_path().string();
+  return fail(errc::refused, store + " is not in a storage pool of a data directory");
 }
 
 }  // namespace
@@ -70,6 +69,9 @@ status claim_store_like(const std::string& from, const std::string& to) {
   constexpr mode_t ours = 0700;
   const auto text = storage::read_file(from + ownership_file_name);
   MUSTER_TRY(text);
+  const auto data_dir = data_directory_of(to);
+  MUSTER_TRY(data_dir);
+  MUSTER_TRY(note_replica_claim(*data_dir, claim_name(to, instance_in_ownership_file(*text)), {}));
   if (::mkdir(to.c_str(), ours) != 0 && errno != EEXIST) return creation_failure(to);
   MUSTER_TRY(storage::write_file_durably(to + ownership_file_name, *text));
   return storage::sync_directory(std::filesystem::path(to).parent_path());
@@ -94,9 +96,7 @@ status claim_store(const std::string& data_dir, const std::string& store,
   if (before && (!ownership_file_has(*before, "cluster", cluster) ||
                  !ownership_file_has(*before, "instance", instance)))
     return fail(errc::refused, store + " holds the replica of another instance: move it away");
-  const auto kept = kept_volume_id(store);
-  MUSTER_TRY(note_replica_claim(data_dir, instance,
-                                kept == 0 ? std::vector<std::uint64_t>{} : std::vector{kept}));
+  MUSTER_TRY(note_replica_claim(data_dir, claim_name(store, instance), {}));
   if (before && *before == text) return ok();
   constexpr mode_t ours = 0700;
   std::error_code failed;
@@ -113,7 +113,13 @@ bool is_own_store(const std::string& data_dir, const std::string& store,
          ownership_file_has(*text, "life", storage::lineage_id_of(data_dir)) &&
          (cluster.empty() || ownership_file_has(*text, "cluster", cluster)) &&
          (!ownership_file_has(*text, "noted", "true") ||  // from an earlier release
-          has_replica_claim(data_dir, instance_in_ownership_file(*text), kept_volume_id(store)));
+          has_replica_claim(data_dir, claim_name(store, instance_in_ownership_file(*text)), 0));
+}
+
+bool is_from_before_join(const std::string& data_dir, const std::string& store) {
+  const auto text = storage::read_file(store + ownership_file_name);
+  return text && !ownership_file_has(*text, "life", storage::lineage_id_of(data_dir)) &&
+         !text->contains("\nlife: before-");
 }
 
 void prune_unused_claims(const std::string& data_dir) {
@@ -123,7 +129,7 @@ void prune_unused_claims(const std::string& data_dir) {
     for (const auto& entry :
          std::filesystem::directory_iterator(replicas_directory(data_dir, pool), none))
       if (const auto text = storage::read_file(entry.path().string() + ownership_file_name))
-        stored.insert(instance_in_ownership_file(*text));
+        stored.insert(claim_name(entry.path(), instance_in_ownership_file(*text)));
   prune_replica_claims(data_dir, stored);
 }
 

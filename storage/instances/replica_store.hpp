@@ -50,6 +50,9 @@ status claim_store(const std::string& data_dir, const std::string& store,
 /// @param cluster the cluster that the directory must belong to; if empty, any cluster is accepted
 bool is_own_store(const std::string& data_dir, const std::string& store,
                   const std::string& cluster = {});
+/// Returns whether the replica directory is from before this server's last join, restore or
+/// recovery. Such a directory lacks its note even if no disk was set back.
+bool is_from_before_join(const std::string& data_dir, const std::string& store);
 /// Deletes the notes of the replicas that this server no longer has: see replica_claims.hpp.
 void prune_unused_claims(const std::string& data_dir);
 /// Returns whether the directory was made for `cluster`, and has no sync that could be promoted or

@@ -119,10 +119,7 @@ class ForgottenReplicas(DisasterTest):
         self.api.done("POST", "/1.0/instances/db?target=n1", {"migration": True})
         self.incus("storage", "volume", "attach", "data", "logs", "db", "data", "/data")
         self.sync("db")
-        time.sleep(MAINTENANCE_S)
-        kept, = wait_for(lambda: [path for one in self.problems("files_unlisted") for path in re.findall(r"replica in (\S+\d)", one["cause"])],
-                         DEADLINE_S, 0.5)
-        self.assertEqual(pathlib.Path(kept, "volume/files/text").read_text(), later)
+        self.assertEqual(self.texts_in_named_replicas(), [later])
         self.muster("undelete", "db-before-failover")
         self.assertEqual(self.text_of("db-before-failover"), older)
 
@@ -149,6 +146,60 @@ class ForgottenReplicas(DisasterTest):
         self.assertEqual(pathlib.Path(kept, "volume/files/text").read_text(), self.texts["data", "older"])
         self.muster("replica", "promote", "data/newer")
         self.assertEqual(self.text_of(("data", "newer")), self.texts["data", "newer"])
+
+    def texts_in_named_replicas(self):
+        """Returns the texts in the replicas of volumes that the status names, after the cleanup has had time to run."""
+        time.sleep(MAINTENANCE_S)
+        named = wait_for(lambda: [path for one in self.problems("files_unlisted") for path in re.findall(r"replica in (\S+\d)", one["cause"])], DEADLINE_S, 0.5)
+        return [pathlib.Path(path, "volume/files/text").read_text() for path in named]
+
+    def test_volume_that_was_written_between_two_detachments_keeps_its_later_replica(self):
+        self.launch("db", self.owner, REPLICATED, volume="logs")
+        self.sync("db")
+        self.incus("delete", "--force", "db")
+        wait_for(lambda: glob.glob(f"{self.disk_of(self.holder)}/replicas/v*/records"), DEADLINE_S, 0.5)
+        self.launch("web", self.owner, REPLICATED)
+        put_back = self.copy_all_but_the_replicas()
+        self.incus("storage", "volume", "attach", "data", "logs", "web", "logs", "/data")
+        self.sync("web")
+        later = self.write_volume("logs")
+        self.sync("web")
+        self.incus("delete", "--force", "web")
+        wait_for(lambda: not glob.glob(f"{self.disk_of(self.holder)}/replicas/i*"), DEADLINE_S, 0.5)
+        self.boot_from(put_back)
+        self.incus("storage", "volume", "attach", "data", "logs", "web", "logs", "/data")
+        self.sync("web")
+        self.assertIn(later, self.texts_in_named_replicas())
+
+    def test_instance_that_was_created_after_the_copy_with_an_older_volume_is_offered(self):
+        self.launch("db", self.owner, REPLICATED, volume="logs")
+        self.sync("db")
+        put_back = self.copy_all_but_the_replicas()
+        self.incus("delete", "--force", "db")
+        text = self.launch("web", self.owner, REPLICATED)
+        self.incus("storage", "volume", "attach", "data", "logs", "web", "logs", "/data")
+        later = self.write_volume("logs")
+        self.sync("web")
+        self.boot_from(put_back)
+        self.assertIn("replica of instance default/web", self.wait_problem("files_unlisted")["cause"])
+        self.recover_files(self.holder)
+        self.muster("replica", "promote", "web", "--no-start")
+        self.assertEqual(self.text_of("web"), text)
+        self.sync("db")
+        self.assertIn(later, self.texts_in_named_replicas())
+
+    def test_replica_of_an_instance_that_was_undeleted_after_the_copy_stays(self):
+        self.launch("db", self.owner, REPLICATED)
+        self.sync("db")
+        put_back = self.copy_all_but_the_replicas()
+        self.incus("delete", "--force", "db")
+        wait_for(lambda: self.asked.muster("undelete", "db").returncode == 0, DEADLINE_S, 0.5)
+        self.act("db", "start")
+        later = self.write("db")
+        self.sync("db")
+        self.boot_from(put_back)
+        named, = re.findall(r"replica in (\S+\d)", self.wait_problem("files_unlisted")["cause"])
+        self.assertIn(later, [path.read_text() for path in pathlib.Path(named).glob("**/text")])
 
     def test_replica_of_a_deleted_instance_goes_from_a_pool_that_is_mounted_after_the_boot(self):
         self.create_btrfs_pool()

@@ -1,6 +1,7 @@
 #include "actors/workflows/recovery/offered_replicas.hpp"
 
 #include "actors/replicas/inherited_replicas.hpp"
+#include "actors/replicas/volume_replicas.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/recovery/missing_volumes.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -48,22 +49,36 @@ bool is_instance_replica_needed(const state_view& s, member_id self, stored_repl
 }
 
 bool is_volume_replica_needed(const state_view& s, member_id self, stored_replica& replica) {
-  const object_id id{replica.sync.volumes.front().id};
-  for (const auto& v : s.all<volume>()) {
-    if (v.head.id != id) continue;
-    if (!replica.records) replica.records = instances::replica_records_of(s, v);
-    const bool is_recorded = replica_on(s, id, self).has_value();
-    if (!is_recorded &&
-        (has_lost_files(s, v) || awaits_promotion(s, v) || is_recorded_offline(s, v.owner)))
-      return true;
-    if (!instances::is_forgotten(replica.store)) return false;
-    replica.records =
-        fail(errc::conflict, "it is a replica of the storage volume " + in_quotes(v.name) +
-                                 " from a time that the records have lost, and may "
-                                 "have later writes");
-    return true;
-  }
+  const auto v = replicas::volume_with_id(s, replica.sync.volumes.front().id);
+  if (!v) return true;
+  if (!replica.records) replica.records = instances::replica_records_of(s, *v);
+  const bool lacks_files =
+      !check_not_held(s, *v) || awaits_promotion(s, *v) || is_recorded_offline(s, v->owner);
+  if (lacks_files && !replica_on(s, v->head.id, self)) return true;
+  if (!instances::is_forgotten(replica.store)) return false;
+  const auto name = in_quotes(name_of(replica.records->row));
+  replica.records = fail(errc::conflict,
+                         "it is a replica of the storage volume " + name +
+                             " from a time that the records have lost, and may have later writes");
   return true;
+}
+
+/// Takes the volumes that have other files, or whose ids other volumes have got, out of the replica
+/// of an instance without a record. The instance's root disk can then be adopted without them.
+status set_recorded_volumes_aside(const state_view& s, stored_replica& replica) {
+  if (!replica.instance_id || !s.referring<instance>(by_uuid(replica.sync.instance)).empty())
+    return ok();
+  const auto before = replica.sync;
+  for (const auto& row : replica.records->kept) {
+    const auto id = head_of(row).id.value;
+    const auto v = table_of(row) == table::volume ? replicas::volume_with_id(s, id) : std::nullopt;
+    if (!v || (v->head.created_ms == head_of(row).created_ms &&
+               (has_lost_files(s, *v) || awaits_promotion(s, *v))))
+      continue;
+    if (std::erase_if(replica.sync.volumes, [&](const auto& one) { return one.id == id; }) != 0)
+      MUSTER_TRY(replicas::set_volume_aside(replica.store, before, id));
+  }
+  return ok();
 }
 
 /// Returns `name` if it is free, and otherwise the first free name of NAME-replica, NAME-replica2
@@ -199,9 +214,11 @@ std::vector<stored_replica> find_offered_replicas(const state_view& s, member_id
   return all;
 }
 
-status adopt_offered_replica(const context& ctx, const caller& by, const stored_replica& replica) {
-  MUSTER_TRY(replica.records);
+status adopt_offered_replica(const context& ctx, const caller& by, const stored_replica& offered) {
+  MUSTER_TRY(offered.records);
   const auto s = ctx.server().local_view();
+  auto replica = offered;
+  MUSTER_TRY(set_recorded_volumes_aside(*s, replica));
   auto command = adoption_of(*s, ctx.server().self(), replica);
   MUSTER_TRY(command);
   // The files themselves may have been recovered by the same request.

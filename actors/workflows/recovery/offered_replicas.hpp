@@ -11,6 +11,6 @@ std::vector<instances::stored_replica> find_offered_replicas(const state_view& s
                                                              const std::string& data_dir);
 /// Records the replica in the cluster state, so that `muster replica promote` can use it. Blocks.
 status adopt_offered_replica(const context& ctx, const caller& by,
-                             const instances::stored_replica& replica);
+                             const instances::stored_replica& offered);
 
 }  // namespace muster::workflows

@@ -37,41 +37,14 @@ namespace {
 using instances::lost_one;
 using strings = std::vector<std::string>;
 
-/// Returns the records of the snapshots that are stored beside the files. These records follow the
-/// cluster's records with a delay, so a later edit of a snapshot of `replaced` takes precedence.
-template <class Snapshot>
-std::vector<Snapshot> latest_snapshot_records(const state_view& s, const lost_one& lost,
-                                              object_id replaced) {
-  std::vector<Snapshot> stored;
-  stored.reserve(lost.was.kept.size());
-  for (const auto& row : lost.was.kept) stored.push_back(std::get<Snapshot>(row));
-  if (!replaced) return stored;
-  auto latest = stored;
-  for (const auto& recorded : s.all<Snapshot>(project_id{replaced.value})) {
-    const auto same = std::ranges::find(latest, recorded.uuid, &Snapshot::uuid);
-    if (same == latest.end() || recorded.head.modified_ms <= same->head.modified_ms) continue;
-    same->name = recorded.name;
-    same->expires_ms = recorded.expires_ms;
-    same->expires_as = recorded.expires_as;
-    if constexpr (std::is_same_v<Snapshot, volume_snapshot>)
-      same->description = recorded.description;
-  }
-  // A snapshot may have got the name of a snapshot that was deleted.
-  const auto is_unique = [&](const Snapshot& one) {
-    return std::ranges::count(latest, one.name, &Snapshot::name) == 1;
-  };
-  return std::ranges::all_of(latest, is_unique) ? latest : stored;
-}
-
 /// Returns new records for those snapshots of a lost instance or volume whose files exist. The old
 /// records cannot be kept, because their ids may have been reused.
-/// @param replaced the id of the record without files that is replaced, or 0
 template <class Snapshot>
-std::vector<object> recreated_snapshots(const state_view& s, const lost_one& lost, project_id home,
-                                        object_id replaced) {
+std::vector<object> recreated_snapshots(const lost_one& lost, project_id home) {
   constexpr bool is_of_volume = std::is_same_v<Snapshot, volume_snapshot>;
   std::vector<object> all;
-  for (auto& one : latest_snapshot_records<Snapshot>(s, lost, replaced)) {
+  for (const auto& row : lost.was.kept) {
+    auto one = std::get<Snapshot>(row);
     const auto directory = lost.folder + (is_of_volume ? "/../" : "/snapshots/") + one.uuid;
     if (::access(directory.c_str(), F_OK) != 0) continue;
     one.head = head_of_copy(one);
@@ -115,14 +88,13 @@ status recover_volume(const context& ctx, const caller& by, const state_view& s,
   v.head.project = home;
   v.owner = ctx.server().self();
   v.pool = s.by_name<storage_pool>({}, lost.pool)->head.id;
-  remake_object command{{table::volume, home, {}}, {}, v, true, {}};
+  const auto kept = recreated_snapshots<volume_snapshot>(lost, home);
+  remake_object command{{table::volume, home, {}}, {}, v, true, kept};
   for (const auto& old : s.all<volume>(home))
     if (is_record_of(s, old, v)) {
       command.replaces = key_of(old);
       command.expected = old.head.modified;
     }
-  const auto kept = recreated_snapshots<volume_snapshot>(s, lost, home, command.replaces.id);
-  command.kept = kept;
   MUSTER_TRY(instances::forget_position(lost.folder));
   const auto made = ctx.submit(by, std::move(command));
   MUSTER_TRY(made);
@@ -266,8 +238,7 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   MUSTER_TRY(undisturbed);
   const auto backups = instances::backups_directory(ctx.server().data_dir(), i.uuid);
   const bool were_thrown_away = instances::take_backup_from_trash(ctx.server().data_dir(), backups);
-  auto kept = recreated_snapshots<instance_snapshot>(
-      s, lost, home, replaced.size() == 1 ? replaced.front().head.id : object_id{});
+  auto kept = recreated_snapshots<instance_snapshot>(lost, home);
   add_backups(ctx, lost, home, kept);
   const remake_object command{{table::instance, home, {}}, {}, i, true, kept};
   const bool runs = is_lost_instance_running(ctx, lost, before);

@@ -193,6 +193,18 @@ class Replicas(DisasterTest):
         self.assertEqual(run_in(self.api, "db-replica", "cat", "/text", "/data/text")[1], deleted)
         self.assertEqual((self.text_of("db"), self.text_of(("data", "logs"))), namesakes)
 
+    def test_volume_of_a_deleted_instance_keeps_its_replica_after_a_rejoin(self):
+        owner, holder = self.replicate()
+        holder.power_off()
+        self.incus("delete", "--force", "db")
+        self.rejoin(holder)
+        wait_for(lambda: glob.glob(f"{self.disk_of(holder)}/replicas/v*/records"), DEADLINE_S, 0.5)
+        owner.power_off()
+        wait_for(lambda: self.asked.muster("replica", "promote", "data/logs").returncode == 0, DEADLINE_S, 0.5)
+        self.recover_files(holder)
+        self.muster("replica", "promote", "db")
+        self.assertEqual({disk: self.text_of(disk) for disk in self.texts}, self.texts)
+
     def test_later_replica_stays_and_is_named_if_its_instance_was_recovered_from_an_older_disk(self):
         owner = self.cluster[3]
         self.launch("db", owner)

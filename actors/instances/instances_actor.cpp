@@ -245,6 +245,7 @@ instances_handle::behavior_type instances_actor(self_pointer self, instances_set
       [=](const lose_patience& m) { give_up(self, m.what); },
       [=](const order_done& m) { finish_order(self, *m.what, m.how); },
       [=](instances_arrived) { schedule_early_look(self); },
+      [=](const snapshots_changed& m) { self->state.with_changed_snapshots.insert_range(m.of); },
       [=](look_now m) {
         begin_waiting_starts(self);
         begin_round(self, m.is_periodic);

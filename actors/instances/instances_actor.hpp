@@ -123,6 +123,8 @@ struct instances_state {
   std::uint64_t began_ms = wall_ms();
   log_index records_written_at;      ///< the entry that the record files follow
   std::optional<time_point> tended;  ///< when the upkeep was last due
+  /// The instances and volumes whose record files lack a change of a snapshot or backup.
+  std::set<object_id> with_changed_snapshots;
   std::shared_ptr<volume_rounds> volumes = std::make_shared<volume_rounds>();  ///< of the member
   bool is_maintaining_member = false;
   shared_pool_jobs shared_pools;

@@ -6,6 +6,8 @@
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/typed_actor.hpp>
 
+#include <set>
+
 /// The messages of the instances actor.
 namespace muster::instances {
 
@@ -24,6 +26,10 @@ struct look_now {
 };
 /// A failover has given instances to this member.
 struct instances_arrived {};
+/// Snapshots or backups of these instances and volumes have changed, on any member.
+struct snapshots_changed {
+  std::set<object_id> of;
+};
 /// The order has waited behind other orders for its whole timeout.
 struct lose_patience {
   order_ptr what;
@@ -66,13 +72,12 @@ struct trash_checked {
   bool was_swept = false;
 };
 
-using instances_handle =
-    caf::typed_actor<caf::reacts_to<begin_order>, caf::reacts_to<order_done>,
-                     caf::reacts_to<lose_patience>, caf::reacts_to<look_now>,
-                     caf::reacts_to<instances_arrived>, caf::reacts_to<identity_confirmed>,
-                     caf::reacts_to<boot_planned>, caf::reacts_to<pool_observed>,
-                     caf::reacts_to<correction_done>, caf::reacts_to<pool_maintained>,
-                     caf::reacts_to<member_maintained>, caf::reacts_to<trash_checked>>;
+using instances_handle = caf::typed_actor<
+    caf::reacts_to<begin_order>, caf::reacts_to<order_done>, caf::reacts_to<lose_patience>,
+    caf::reacts_to<look_now>, caf::reacts_to<instances_arrived>, caf::reacts_to<snapshots_changed>,
+    caf::reacts_to<identity_confirmed>, caf::reacts_to<boot_planned>, caf::reacts_to<pool_observed>,
+    caf::reacts_to<correction_done>, caf::reacts_to<pool_maintained>,
+    caf::reacts_to<member_maintained>, caf::reacts_to<trash_checked>>;
 
 }  // namespace muster::instances
 
@@ -81,6 +86,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::instances::order_done)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::instances::look_now)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::instances::lose_patience)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::instances::instances_arrived)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::instances::snapshots_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::instances::identity_confirmed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::instances::boot_planned)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::instances::pool_observed)

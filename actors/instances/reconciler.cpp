@@ -206,30 +206,31 @@ idle_instance as_idle(const situation& now, const instance& row) {
 std::map<std::string, pool_upkeep> due_upkeep(instances_state& state, const acting_member& me) {
   const auto& now = state.previous.found;
   std::map<std::string, pool_upkeep> all;
-  const auto upkeep_for = [&](const std::string& pool, log_index modified) -> pool_upkeep* {
+  const auto edited = std::exchange(state.with_changed_snapshots, {});
+  const auto upkeep_for = [&](const std::string& pool, const record_head& of) -> pool_upkeep* {
     const auto& jobs = state.pools[pool];
     const auto since = jobs.records_behind_since.value_or(state.records_written_at);
-    const bool is_changed = since && modified > since;
-    if (jobs.is_maintaining || (!jobs.is_upkeep_due && !is_changed)) return nullptr;
+    const bool is_edited = edited.contains(of.id);
+    const bool is_changed = is_edited || (since && of.modified > since);
+    const bool is_busy = jobs.is_maintaining || state.queues.contains(of.id);
+    if (is_busy && is_edited) state.with_changed_snapshots.insert(of.id);
+    if (is_busy || (!jobs.is_upkeep_due && !is_changed)) return nullptr;
     return &all.try_emplace(pool, pool_upkeep{pool, jobs.is_upkeep_due}).first->second;
   };
   const auto is_current = [&](const auto& one) {
     return one.second.is_maintaining ||
            (!one.second.is_upkeep_due && !one.second.records_behind_since);
   };
-  if (state.records_written_at == me.view->applied() &&
+  if (state.records_written_at == me.view->applied() && edited.empty() &&
       std::ranges::all_of(state.pools, is_current))
     return all;
   for (const auto& [pool, jobs] : state.pools) upkeep_for(pool, {});
   for (const auto& [id, row] : now.rows)
-    if (auto* upkeep = state.queues.contains(id)
-                           ? nullptr
-                           : upkeep_for(listed_pool(state, id), row.head.modified))
+    if (auto* upkeep = upkeep_for(listed_pool(state, id), row.head))
       upkeep->instances.push_back(as_idle(now, row));
   for (auto& v : me.view->referring<volume>(by_id(table::member, me.self)))
     if (const auto pool = state::pool_name(*me.view, v); !is_shared_pool(*me.view, pool))
-      if (auto* upkeep = upkeep_for(pool, v.head.modified))
-        upkeep->changed_volumes.push_back(std::move(v));
+      if (auto* upkeep = upkeep_for(pool, v.head)) upkeep->changed_volumes.push_back(std::move(v));
   return all;
 }
 

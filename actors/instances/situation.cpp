@@ -91,6 +91,15 @@ void note_absence(const acting_member& me, situation& now) {
   }
 }
 
+std::set<object_id> parents_of_changed_snapshots(const row_changes& changes) {
+  std::set<object_id> all;
+  for (const auto& [key, row] : changes.rows)
+    if (key.where == table::instance_snapshot || key.where == table::volume_snapshot ||
+        key.where == table::backup)
+      all.insert({key.project.value});
+  return all;
+}
+
 bool has_failover_arrival(const row_changes& changes,
                           const std::function<std::optional<acting_member>()>& acting) {
   return std::ranges::any_of(changes.rows, [&](const auto& change) {

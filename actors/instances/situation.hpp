@@ -17,6 +17,8 @@ bool is_settled(const situation& now, object_id id);
 /// Holds back all starts while this member is out of service, and marks the instances that were
 /// recreated elsewhere.
 void note_absence(const acting_member& me, situation& now);
+/// Returns the instances and volumes whose snapshots or backups are among the changes.
+std::set<object_id> parents_of_changed_snapshots(const row_changes& changes);
 /// Returns whether a failover has given an instance to this member.
 bool has_failover_arrival(const row_changes& changes,
                           const std::function<std::optional<acting_member>()>& acting);

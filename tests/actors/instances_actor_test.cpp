@@ -2,6 +2,7 @@
 
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "schemas/row_scopes.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/container_files.hpp"
 #include "tests/actors/fake_driver.hpp"
@@ -225,6 +226,25 @@ BOOST_AUTO_TEST_CASE(record_file_is_written_only_after_the_instance_has_claimed_
   BOOST_REQUIRE(store_container_identity(directory, {"u", i.uuid, i.generation, layout::copy}));
   note_record(k.w.state, i, directory, noted);
   BOOST_CHECK(read_last_record(directory));
+}
+
+BOOST_AUTO_TEST_CASE(record_file_follows_a_renamed_snapshot_before_the_next_full_upkeep) {
+  instances_fixture k;
+  const auto i = k.make("a", power::stopped);
+  const auto directory = container_directory(k.data_dir, i.head.id);
+  std::filesystem::create_directories(directory);
+  BOOST_REQUIRE(store_container_identity(directory, {"u", i.uuid, i.generation, layout::copy}));
+  instance_snapshot one{.head{.project = within(i)}, .home = i.head.project, .name = "before", .uuid = "s1", .was = i};
+  const auto made = k.w.apply(create_object{one});
+  BOOST_REQUIRE(made.done);
+  k.pass(3s);
+  const row_key key{table::instance_snapshot, within(i), made.id};
+  BOOST_REQUIRE(k.w.apply(rename_object{key, "after"}).done);
+  k.actors.tell(k.keeper, snapshots_changed{parents_of_changed_snapshots({{{key, nullptr}}, {}})});
+  k.pass(2s);
+  const auto stored = read_last_record(directory);
+  BOOST_REQUIRE(stored && stored->kept.size() == 1U);
+  BOOST_TEST(name_of(stored->kept.front()) == "after");
 }
 
 BOOST_AUTO_TEST_CASE(autostart_does_not_undo_a_stop_that_came_before_the_first_reconciliation) {

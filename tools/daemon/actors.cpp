@@ -73,6 +73,12 @@ void daemon::subscribe_all() {
          if (instances::has_failover_arrival(changes, [this] { return node_->acting(); }))
            caf::anon_send(instances_, instances::instances_arrived{});
        }});
+  subscriptions_.add({{table::instance_snapshot, table::volume_snapshot, table::backup},
+                      [this](const row_changes& changes) {
+                        caf::anon_send(instances_,
+                                       instances::snapshots_changed{
+                                           instances::parents_of_changed_snapshots(changes)});
+                      }});
   replica_changes_ = replicas::subscribe_replicas(subscriptions_);
   vault_changes_ = workflows::subscribe_vaults(subscriptions_);
   rollout_changes_ = workflows::subscribe_rollouts(subscriptions_);

@@ -67,8 +67,10 @@ status adopt_instance(transaction& tx, const requestor& who, instance found,
       stored &&
       (stored->status != instance_status::error ||
        tx.row<member_standing>({}, {stored->owner.value}).value_or(member_standing{}).is_dead);
+  std::vector<object_id> in_replica;
   for (const auto& row : b.kept) {
     if (table_of(row) != table::volume) continue;
+    in_replica.push_back(head_of(row).id);
     auto v = adopt_volume(tx, who, std::get<volume>(row), b, 0);
     MUSTER_TRY(v);
     if (has_files || !has_lost_files(tx, *v)) continue;
@@ -99,7 +101,7 @@ status adopt_instance(transaction& tx, const requestor& who, instance found,
   }
   if (std::ranges::count(stored->holders, b.on) == 0) stored->holders.push_back(b.on);
   tx.put(*stored);
-  if (!has_files && !was_kept) keep_adopted_instance(tx, *stored, b.on, adoption_cause);
+  if (!has_files && !was_kept) keep_adopted_instance(tx, *stored, b.on, in_replica, adoption_cause);
   return ok();
 }
 

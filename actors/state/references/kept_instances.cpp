@@ -108,9 +108,13 @@ std::string keep_replicated_instances(transaction& tx, const member& gone) {
 }
 
 void keep_adopted_instance(transaction& tx, const instance& i, member_id on,
-                           const std::string& cause) {
+                           const std::vector<object_id>& in_replica, const std::string& cause) {
   auto volumes = volumes_of(tx, i);
-  std::erase_if(volumes, [&](const attached_volume& v) { return has_lost_files(tx, v.row); });
+  std::erase_if(volumes, [&](const attached_volume& v) {
+    const bool has_own_files =
+        v.row.owner == on && !std::ranges::contains(in_replica, v.row.head.id);
+    return has_own_files || has_lost_files(tx, v.row);
+  });
   keep_for_promotion(tx, i, std::move(volumes), {}, on);
   raise(tx,
         {warning_type::promotion_awaited,

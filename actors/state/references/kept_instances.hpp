@@ -14,9 +14,10 @@ status check_instances_can_be_kept(const state_view& s, member_id gone);
 std::string keep_replicated_instances(transaction& tx, const member& gone);
 
 /// Makes an instance that has no files await the promotion of its replica on the member `on`.
+/// @param in_replica the volumes in the replica. Other volumes on that member keep their own files
 /// @param cause the first sentence of the warning
 void keep_adopted_instance(transaction& tx, const instance& i, member_id on,
-                           const std::string& cause);
+                           const std::vector<object_id>& in_replica, const std::string& cause);
 
 /// Gives the replicas of a replaced member to its successor, which may have the same disk. They
 /// count as incomplete until the next sync.

@@ -63,17 +63,21 @@ bool is_volume_replica_needed(const state_view& s, member_id self, stored_replic
   return true;
 }
 
-/// Takes the volumes that have other files, or whose ids other volumes have got, out of the replica
-/// of an instance without a record. The instance's root disk can then be adopted without them.
-status set_recorded_volumes_aside(const state_view& s, stored_replica& replica) {
-  if (!replica.instance_id || !s.referring<instance>(by_uuid(replica.sync.instance)).empty())
-    return ok();
+/// Takes the volumes out of the instance's replica that its promotion must not replace: those whose
+/// ids other volumes have got, and those that have other files. Files on another member count only
+/// if the instance has no record, because a promotion otherwise outranks them.
+status set_recorded_volumes_aside(const state_view& s, member_id self, stored_replica& replica) {
+  if (!replica.instance_id) return ok();
+  const bool has_record = !s.referring<instance>(by_uuid(replica.sync.instance)).empty();
   const auto before = replica.sync;
   for (const auto& row : replica.records->kept) {
     const auto id = head_of(row).id.value;
     const auto v = table_of(row) == table::volume ? replicas::volume_with_id(s, id) : std::nullopt;
-    if (!v || (v->head.created_ms == head_of(row).created_ms &&
-               (has_lost_files(s, *v) || awaits_promotion(s, *v))))
+    if (!v) continue;
+    const bool has_files =
+        !has_lost_files(s, *v) && !awaits_promotion(s, *v) && !instance_with_only_copy(s, *v);
+    if (v->head.created_ms == head_of(row).created_ms &&
+        (!has_files || (has_record && v->owner != self)))
       continue;
     if (std::erase_if(replica.sync.volumes, [&](const auto& one) { return one.id == id; }) != 0)
       MUSTER_TRY(replicas::set_volume_aside(replica.store, before, id));
@@ -218,14 +222,14 @@ status adopt_offered_replica(const context& ctx, const caller& by, const stored_
   MUSTER_TRY(offered.records);
   const auto s = ctx.server().local_view();
   auto replica = offered;
-  MUSTER_TRY(set_recorded_volumes_aside(*s, replica));
-  auto command = adoption_of(*s, ctx.server().self(), replica);
-  MUSTER_TRY(command);
   // The files themselves may have been recovered by the same request.
   if (auto again = replica; replica.instance_id) {
     if (!is_instance_replica_needed(*s, ctx.server().self(), again)) return ok();
     MUSTER_TRY(again.records);
   }
+  MUSTER_TRY(set_recorded_volumes_aside(*s, ctx.server().self(), replica));
+  auto command = adoption_of(*s, ctx.server().self(), replica);
+  MUSTER_TRY(command);
   if (auto* i = std::get_if<instance>(&command->value); i && !s->get(key_of(*i))) {
     auto unsynced = *i;
     for (const auto& row : command->kept)

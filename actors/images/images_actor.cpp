@@ -12,6 +12,7 @@
 #include <caf/typed_event_based_actor.hpp>
 
 #include <algorithm>
+#include <filesystem>
 
 namespace muster::images {
 
@@ -69,20 +70,31 @@ std::vector<unnoted> unnoted_files(const images_settings& with) {
   return all;
 }
 
-/// What others have and is not noted here was trimmed: it goes, once that is known not to be old.
-/// What nobody has that can be reached is read, and noted if it is whole.
+/// Verifies a file that no record lists on this member, and records the file if it is intact.
+void adopt_file(const images_settings& with, const std::string& fingerprint) {
+  const auto is_intact = with.files->verify(fingerprint);
+  if (!is_intact || !*is_intact || !with.files->fetch_file(fingerprint, {})) return;
+  // The file no longer predates the lineage, so it can be trimmed like any other copy.
+  std::error_code adopted_again;
+  std::filesystem::last_write_time(storage::image_path(with.data_dir, fingerprint),
+                                   std::filesystem::file_time_type::clock::now(), adopted_again);
+}
+
+/// Deletes the files that the replicator has trimmed, which a reachable member has too. A file from
+/// before a join was never trimmed, and may be the only intact copy.
 void drop_unnoted(const images_settings& with) {
   if (unnoted_files(with).empty() || !with.server->wait_readable()) return;
   for (const auto& file : unnoted_files(with)) {
-    if (file.is_elsewhere)
+    const auto path = storage::image_path(with.data_dir, file.fingerprint);
+    if (file.is_elsewhere && !storage::predates_lineage(with.data_dir, path))
       storage::remove_image(with.data_dir, file.fingerprint, [&] {
         const auto still = unnoted_files(with);
         return std::none_of(still.begin(), still.end(), [&](const unnoted& u) {
           return u.fingerprint == file.fingerprint && u.is_elsewhere;
         });
       });
-    else if (const auto good = with.files->verify(file.fingerprint); good && *good)
-      (void)with.files->fetch_file(file.fingerprint, {}).ok();
+    else
+      adopt_file(with, file.fingerprint);
   }
 }
 

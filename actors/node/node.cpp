@@ -174,6 +174,7 @@ status node::run_member() {
                       ", but the member had acknowledged entry " +
                       std::to_string(acknowledged.value));
   };
+  r.show_leader_set_back = [this] { identity_.exclude(leader_set_back_reason); };
   r.show_damage = [this] { show_damage(); };
   r.version = build_version;
   r.level = with_.level;

@@ -122,6 +122,7 @@ void runtime::spawn_actors(caf::actor_system& system) {
   connect_repair(drive);
   drive.note_standing = with_.note_standing;
   drive.show_lost_entries = with_.show_lost_entries;
+  drive.show_leader_set_back = with_.show_leader_set_back;
   raft_.publish(system.middleman().spawn_broker(raft::raft_actor, std::move(drive)));
   spawn_health(system);
   inspected_.publish(std::vector<link::inspected_actor>{

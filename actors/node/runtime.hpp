@@ -56,6 +56,7 @@ struct runtime_settings {
   std::function<void(bool is_condemned)> show_standing;
   std::function<void(member_id, bool is_condemned)> note_standing;
   std::function<void(log_index last, log_index acknowledged)> show_lost_entries;
+  std::function<void()> show_leader_set_back;
   /// A damage of the log or the state was found or repaired after the start. Must not block.
   std::function<void()> show_damage;
   /// Gives a command of the cluster itself to the log; `ended` is called once.

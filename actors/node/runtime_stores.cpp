@@ -8,6 +8,7 @@
 #include "storage/condemned.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/watched_object.hpp"
+#include "storage/owners/provenance.hpp"
 #include "storage/snapshots/snapshot_files.hpp"
 
 /// The part of `runtime` that opens the Raft log and the state, and follows their repair.
@@ -69,6 +70,8 @@ status runtime::keep_replaced_state() {
   const auto file = with_.data_dir + paths::diverged_state + std::to_string(index.value);
   const auto pair = pair_to_keep(with_.data_dir);
   auto kept = pair ? write_backup(file, *pair) : pair.error();
+  // The other state may lack the records of this member's files.
+  if (kept) kept = storage::begin_new_lineage(with_.data_dir);
   if (kept) kept = damage_->record_replacement_of_diverged_state(file);
   if (kept) return ok();
   return fail(kept.error().code, "Failed to keep the diverged state in " + file +

@@ -143,6 +143,17 @@ void driver::check_log_is_whole(const message& m) {
   if (with_.show_lost_entries) with_.show_lost_entries(core_.last_index(), beat->commit);
 }
 
+/// Following a leader that was set back would mix two histories, and give up this member's files.
+void driver::check_leader_has_committed(const message& m) {
+  const auto* append = std::get_if<append_request>(&m.body);
+  if (has_lost_entries_ || core_.is_repairing() || !append || m.term < core_.hard().term ||
+      !core_.contradicts_committed(*append))
+    return;
+  has_lost_entries_ = true;
+  core_.forbid_leading();
+  if (with_.show_leader_set_back) with_.show_leader_set_back();
+}
+
 /// The notice has a request id, so the state machine applies it once, however often it is sent.
 void driver::submit_repair_notice(member_id leader) {
   if (!repair_notice_) {
@@ -311,6 +322,7 @@ void driver::on_link(member_id peer, const codec::link_body& body) {
   if (const auto* m = std::get_if<message>(&body)) {
     if (m->from != peer || m->to != with_.core.self) return;
     check_log_is_whole(*m);
+    check_leader_has_committed(*m);
     if (!has_lost_entries_ && !is_beyond_its_level(*m)) {
       step(received{*m});
       look_at_roles();

@@ -48,6 +48,8 @@ struct driver_settings {
   std::function<void(member_id, bool is_condemned)> note_standing;
   /// The log ends before an entry that this member has acknowledged; must not block.
   std::function<void(log_index last, log_index acknowledged)> show_lost_entries;
+  /// Called when the leader lacks entries that this member has committed.
+  std::function<void()> show_leader_set_back;
   /// Whether entries that turn out to be lost are repaired, instead of calling `show_lost_entries`.
   bool repairs_lost_entries = false;
   /// A repair of the log has begun or ended; must not block.
@@ -93,6 +95,7 @@ public:
 private:
   void log_reelection(member_id leader, raft_term term);
   void check_log_is_whole(const message& m);
+  void check_leader_has_committed(const message& m);
   void submit_repair_notice(member_id leader);
   void follow_repair();
   void tick_core();
@@ -144,8 +147,8 @@ private:
   bool is_condemned_ = false;             ///< as the node was told
   bool is_repairing_ = false;             ///< as the node was told
   std::optional<command> repair_notice_;  ///< of the current repair, once it was submitted
-  bool has_lost_entries_ = false;
-  raft_term logged_term_;  ///< the last one with a known leader
+  bool has_lost_entries_ = false;         ///< this member or the leader; no message is processed
+  raft_term logged_term_;                 ///< the last one with a known leader
   append_pace pace_;
   bool is_group_timed_ = false;
 };

@@ -119,6 +119,11 @@ KIND(disk_outdated, "Cluster member has an outdated disk", "",
      "muster refuses the server, which neither votes nor starts instances.",
      "On that server, run",
      "muster status")
+KIND(records_set_back, "Cluster lacks records that a member has", "",
+     degrades, lasting, 0, independent,
+     "muster refuses the member, which keeps its later records and its files.",
+     "To choose the records to continue from, run on that server",
+     "muster status")
 KIND(change_missed, "Cluster member misses a change", "",
      degrades, lasting, 0, follows,
      "The member applies the change when it is back.",

@@ -213,6 +213,24 @@ class Identities(MemberProblemTest):
         self.api.done("DELETE", f"/1.0/cluster/members/{member.name}?force=1")
         self.expect_resolved("disk_outdated")
 
+    @covers("records_set_back")
+    def test_only_voter_from_an_older_disk(self):
+        self.start(2, cluster_type=Cluster)
+        voter, stand_by = self.cluster.members
+        voter.process.send_signal(signal.SIGSTOP)
+        copy = voter.copy_data_dir(voter.dir + ".copy")
+        voter.process.send_signal(signal.SIGCONT)
+        stand_by.wait_for_quorum()
+        stand_by.unix().done("POST", "/1.0/profiles", {"name": "later"})
+        voter.kill()
+        os.rename(voter.dir, voter.dir + ".newer")
+        os.rename(copy, voter.dir)
+        voter.start().wait_ready()
+        self.expect_open("records_set_back")
+        stand_by.kill()
+        self.api.done("DELETE", f"/1.0/cluster/members/{stand_by.name}?force=1")
+        self.expect_resolved("records_set_back")
+
 
 class Replication(MemberProblemTest):
     @covers("voter_stalled")

@@ -89,6 +89,29 @@ BOOST_AUTO_TEST_CASE(an_old_snapshot_changes_nothing) {
   BOOST_TEST(!out.begins_behind);
 }
 
+BOOST_AUTO_TEST_CASE(leader_contradicts_only_committed_entries_even_after_their_compaction) {
+  start_state start;
+  start.hard.term = {2};
+  start.snapshot = meta(10, 2);
+  start.applied = {10};
+  start.entries = {at(11, 2)};
+  settings with;
+  with.self = {2};
+  const core member{with, std::move(start)};
+  const auto contradicts = [&](std::uint64_t index, std::uint64_t term, std::vector<entry> entries) {
+    append_request request;
+    request.previous_index = {index};
+    request.previous_term = {term};
+    request.entries = std::move(entries);
+    return member.contradicts_committed(request);
+  };
+  BOOST_TEST(!contradicts(0, 0, {at(1, 1)}));
+  BOOST_TEST(!contradicts(9, 2, {at(10, 2), at(11, 3)}));
+  BOOST_TEST(contradicts(9, 2, {at(10, 3)}));
+  BOOST_TEST(contradicts(10, 1, {}));
+  BOOST_TEST(contradicts(5, 3, {}));
+}
+
 BOOST_AUTO_TEST_CASE(a_start_finds_log_and_state_as_a_stop_at_any_point_left_them) {
   const std::vector<entry> log{at(4, 1), at(5, 2), at(6, 2)};
   struct row {

@@ -68,14 +68,23 @@ std::optional<failure> identity_guard::exclusion() const {
   if (!is_excluded_) return std::nullopt;
   const auto name = server_.name();
   const std::lock_guard guard(lock_);
-  return fail(
-      errc::unavailable,
-      "This server cannot act as cluster member " + in_quotes(name) + ", because " +
-          history_.exclusion +
-          ". It neither votes nor starts instances. If this server is an unwanted copy, turn it "
-          "off. Otherwise stop it, run `muster reset --data-dir " +
-          server_.data_dir() + " --yes`, and let it join again (`muster token " + name +
-          " --replace` on another member)");
+  const bool is_ahead = history_.exclusion == leader_set_back_reason;
+  const std::string alternative =
+      is_ahead ? "To continue from this server's later records, stop musterd on all members, run "
+                 "`muster recover` here, and let the others join again."
+               : "If this server is an unwanted copy, turn it off.";
+  return fail(errc::unavailable,
+              "This server cannot act as cluster member " + in_quotes(name) + ", because " +
+                  history_.exclusion + ". It neither votes nor starts instances. " + alternative +
+                  " Otherwise stop it, run `muster reset --data-dir " + server_.data_dir() +
+                  " --yes`, and let it join again (`muster token " + name +
+                  " --replace` on another member)" +
+                  (is_ahead ? ". Then run `incus admin recover` here" : ""));
+}
+
+bool identity_guard::is_ahead_of_cluster() const {
+  const std::lock_guard guard(lock_);
+  return is_excluded_ && history_.exclusion == leader_set_back_reason;
 }
 
 void identity_guard::exclude(const std::string& reason) {
@@ -267,6 +276,8 @@ status identity_guard::check_claim(const member& m, const member_claim& claim, i
   if (occupant.found == kind::server && !is_occupant)
     return reject(m, warning_type::identity_duplicated,
                   duplicate_server_reason(at) + ", and this one is at " + claim.address);
+  if (claim.history.exclusion == leader_set_back_reason)
+    return reject(m, warning_type::records_set_back, leader_set_back_reason);
   if (!claim.history.exclusion.empty() || !claim.history.contains_or_predates(recorded))
     return is_elsewhere
                ? reject(m, warning_type::identity_duplicated,
@@ -317,7 +328,8 @@ failure identity_guard::reject(const member& m, const char* type, const std::str
 
 void identity_guard::resolve_old_warnings(const state_view& view) const {
   for (const auto& w : view.referring<warning>(by_subject({})))
-    if ((w.type == warning_type::identity_duplicated || w.type == warning_type::disk_outdated) &&
+    if ((w.type == warning_type::identity_duplicated || w.type == warning_type::disk_outdated ||
+         w.type == warning_type::records_set_back) &&
         w.status != warning_status::resolved &&
         w.last_seen_ms + identity_warning_lasts_ms < wall_ms())
       server_.begin_write(settle_warning{w.type, w.location, {}}, {}, "identity",

@@ -18,7 +18,7 @@ struct member_claim {
   std::uint64_t epoch = 0;
   std::string address;  ///< the address at which the sender listens
   /// The incarnations of the sender's recent runs. If the sender is excluded, that fact is sent
-  /// without the reason.
+  /// without the reason, except for `leader_set_back_reason`.
   run_history history;
   member_id receiver;
   /// The incarnation that the sender's cluster state records for the receiver.

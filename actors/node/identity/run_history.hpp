@@ -6,6 +6,10 @@
 
 namespace muster::node {
 
+/// The exclusion of a member whose disk is intact, and newer than the cluster's records.
+inline constexpr const char* leader_set_back_reason =
+    "it has committed Raft log entries that the leader lacks, so the voters' disks were set back";
+
 /// The runs of musterd that were started from this disk, as stored in the file `identity`. A run is
 /// identified by a number, its incarnation. Each start raises the incarnation by a random step, so
 /// two copies of a disk give their runs different numbers. The cluster records the incarnation of

@@ -42,6 +42,9 @@ public:
   [[nodiscard]] member_id leader() const { return leader_; }
   [[nodiscard]] const configuration& members() const { return members_; }
   [[nodiscard]] log_index last_index() const { return log_.last(); }
+  /// Returns whether the sender's log has another entry in the place of a committed entry. A leader
+  /// has all committed entries (Raft §5.4.3), unless the disks of its quorum were set back.
+  [[nodiscard]] bool contradicts_committed(const append_request& b) const;
   /// The configuration in use is not committed yet, or not the last of its change.
   [[nodiscard]] bool is_changing_members() const {
     return members_.is_joint() || members_index_ > commit_;

@@ -107,6 +107,16 @@ void core::take(const message& m, const append_request& b, output& out) {
   take_entries(m, b, out);
 }
 
+bool core::contradicts_committed(const append_request& b) const {
+  const auto differs = [&](log_index index, raft_term term) {
+    if (!index || index > commit_) return false;
+    const auto own = log_.term_at(index);
+    return own ? *own != term : term > log_.start().term;
+  };
+  return differs(b.previous_index, b.previous_term) ||
+         std::ranges::any_of(b.entries, [&](const entry& e) { return differs(e.index, e.term); });
+}
+
 /// One answer for all appends of a gather: the last says it all.
 void core::acknowledge_append(member_id to, log_index match, output& out) {
   append_response good;

@@ -159,7 +159,8 @@ private:
       return reassign_shared(ctx_, by_, s, one.row, lost_, *one.start, how_.assumed.is_requested);
     MUSTER_TRY(recreate_elsewhere(ctx_, by_, s, one.row, lost_, *one.start));
     // The problem of an outage names its failovers, but an excluded member has no such problem.
-    if (state::is_raised(s, warning_type::disk_outdated, lost_.id(), {}) &&
+    if ((state::is_raised(s, warning_type::disk_outdated, lost_.id(), {}) ||
+         state::is_raised(s, warning_type::records_set_back, lost_.id(), {})) &&
         supports(s, feature::surviving_disks))
       warn_on_error(
           ctx_.submit(

@@ -1,7 +1,7 @@
 #include "actors/replicas/inherited_replicas.hpp"
 
 #include "actors/replicas/calls.hpp"
-#include "actors/replicas/volume_replicas.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/features.hpp"
@@ -58,27 +58,7 @@ bool may_claim(const context& ctx, const acting_member& me,
     return replica.sync.of.generation < i->generation && has_own_files(*me.view, *i);
   if (i) return offer_to_owner(ctx, *me.view, *i, replica.sync).ok();
   if (is_contained_in_recovered_instance(*me.view, replica)) return true;
-  if (replica.instance_id) return false;
-  // A kept volume that neither the records nor the notes know may be newer than its owner's files.
-  const auto record = replica_on(*me.view, {replica.sync.volumes.front().id}, me.self);
-  return record && (record->kept_ms == replica.sync.received_ms ||
-                    instances::is_from_before_join(ctx.server().data_dir(), replica.store));
-}
-
-/// Returns whether the records expect volumes on this member that are still in the replica of an
-/// instance without a record. A lost volume stays in that replica, and is adopted with it.
-bool has_expected_volumes(const context& ctx, const acting_member& me,
-                          const instances::stored_replica& replica) {
-  if (!replica.instance_id || instance_of_sync(*me.view, replica.instance_id, replica.sync) ||
-      !instances::is_from_before_join(ctx.server().data_dir(), replica.store))
-    return false;
-  bool is_expected = false;
-  for (const auto& synced : replica.sync.volumes) {
-    const auto v = volume_with_id(*me.view, synced.id);
-    if (v && has_lost_files(*me.view, *v)) return false;
-    is_expected = is_expected || replica_on(*me.view, {synced.id}, me.self);
-  }
-  return is_expected;
+  return !replica.instance_id && is_recorded_volume_replica(*me.view, me.self, replica);
 }
 
 /// Returns the replicas of this cluster that this member has neither claimed nor marked.
@@ -93,6 +73,12 @@ std::vector<instances::stored_replica> find_unclaimed_replicas(const std::string
 }
 
 }  // namespace
+
+bool is_recorded_volume_replica(const state_view& s, member_id self,
+                                const instances::stored_replica& kept) {
+  const auto record = replica_on(s, {kept.sync.volumes.front().id}, self);
+  return record && record->kept_ms == kept.sync.received_ms;
+}
 
 bool is_contained_in_recovered_instance(const state_view& s,
                                         const instances::stored_replica& replica) {
@@ -123,6 +109,18 @@ void note_former_syncs(instance& recovered, object_id former, const std::string&
     text += std::format(",{},{}", range.first, range.last);
 }
 
+status claim_replica(const context& ctx, const instances::stored_replica& replica) {
+  const auto& data_dir = ctx.server().data_dir();
+  const auto s = ctx.server().local_view();
+  std::vector<std::uint64_t> attached;
+  if (const auto i = instance_of_sync(*s, replica.instance_id, replica.sync))
+    for (const auto& v : volumes_of(*s, *i)) attached.push_back(v.row.head.id.value);
+  MUSTER_TRY(instances::note_replica_claim(
+      data_dir, instances::claim_name(replica.store, replica.sync.instance), attached));
+  return instances::claim_store(data_dir, replica.store, replica.sync.cluster,
+                                replica.sync.instance);
+}
+
 void claim_inherited_replicas(const context& ctx) {
   const auto& data_dir = ctx.server().data_dir();
   const auto me = ctx.server().acting();
@@ -132,15 +130,10 @@ void claim_inherited_replicas(const context& ctx) {
   if (unclaimed.empty() || !ctx.server().wait_readable()) return;
   const auto me_now = ctx.server().acting();
   if (!me_now) return;
-  for (const auto& replica : unclaimed)
-    if (has_expected_volumes(ctx, *me_now, replica))
-      warn_on_error(keep_detached_volumes(ctx, *me_now->view, replica.store, {}),
-                    "Failed to take the volumes out of the replica in " + replica.store);
-  for (const auto& replica : find_unclaimed_replicas(data_dir, me->cluster)) {
+  for (const auto& replica : unclaimed) {
     if (may_claim(ctx, *me_now, replica))
-      warn_on_error(
-          instances::claim_store(data_dir, replica.store, me->cluster, replica.sync.instance),
-          "Failed to take over the replica in " + replica.store);
+      warn_on_error(claim_replica(ctx, replica),
+                    "Failed to take over the replica in " + replica.store);
     else if (!replica.instance_id)
       warn_on_error(instances::mark_forgotten(replica.store),
                     "Failed to mark the replica in " + replica.store);

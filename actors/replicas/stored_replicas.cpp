@@ -285,6 +285,7 @@ status receive_replica_sync(const context& ctx, const instance& i, const std::st
   }
   auto space = ctx.replica_space().reserve(ctx.server().data_dir(), *store, bytes);
   MUSTER_TRY(space);
+  const auto before = instances::load_sync_manifest(*store, instances::manifest_name);
   fault_point("arrival.before_files");
   auto taken =
       box::run_from(is_mirror ? box::request(box::receive_changes{*store, captured_ms})
@@ -298,6 +299,7 @@ status receive_replica_sync(const context& ctx, const instance& i, const std::st
   fault_point("arrival.after_files");
   if (!taken && !is_mirror) free_unfinished_parts(ctx, *store);
   if (taken && !is_mirror) ctx.replica_space().count_deleted_snapshot(*store);
+  if (before) pass_records_to_kept_volumes(*store, *before);
   if (taken) note_received_sync(ctx, i, {pool, *store});
   return taken;
 }

@@ -3,8 +3,10 @@
 #include "actors/host/process/box_client.hpp"
 #include "actors/replicas/inherited_replicas.hpp"
 #include "schemas/basic/fault_point.hpp"
+#include "schemas/basic/quotes.hpp"
 #include "schemas/features.hpp"
 #include "schemas/file_positions.hpp"
+#include "schemas/relations/identities.hpp"
 #include "schemas/row_scopes.hpp"
 #include "schemas/volume_replicas.hpp"
 #include "storage/instances/replica_claims.hpp"
@@ -163,10 +165,50 @@ status set_volume_aside(const std::string& store, const instances::sync_manifest
   MUSTER_TRY(box::run(box::detach_volumes{store, {std::to_string(volume)}}, kept_volume_timeout));
   const auto kept = instances::kept_volume_store(store, volume, sync);
   if (::access(kept.c_str(), F_OK) != 0) return ok();  // the replica had no files of the volume
-  MUSTER_TRY(instances::mark_forgotten(kept));
-  warn_on_error(instances::copy_volume_records(store, {volume}, kept),
-                "The replica in " + kept + " stays, but can be recovered only by hand");
-  return ok();
+  pass_records_to_kept_volumes(store, sync);
+  return instances::mark_forgotten(kept);
+}
+
+void pass_records_to_kept_volumes(const std::string& store,
+                                  const instances::sync_manifest& before) {
+  for (const auto& v : before.volumes)
+    if (const auto kept = instances::kept_volume_store(store, v.id, before);
+        ::access(kept.c_str(), F_OK) == 0)
+      ignore_error(instances::copy_volume_records(store, {v.id}, kept),
+                   "the maintenance stores the records of a volume that still exists");
+}
+
+status recover_as_new_volume(const context& ctx, const caller& by,
+                             const instances::stored_replica& kept, volume v) {
+  const auto alone =
+      lock_volume_replica(kept.sync.volumes.front().id, clock::now() + storage::brief_lock_timeout);
+  MUSTER_TRY(alone);
+  MUSTER_TRY(instances::mark_forgotten(kept.store));
+  const volume_copy copy{kept.pool, kept.store, kept.sync, true};
+  const auto all = ctx.server().local_view()->all<volume>();
+  // This sync was promoted on another member, or an earlier attempt was interrupted.
+  if (const auto same = std::ranges::find(all, copy.promoted_uuid(), &volume::uuid);
+      same != all.end())
+    return same->owner == ctx.server().self()
+               ? finish_promotion(ctx, copy)
+               : fail(errc::conflict, "the storage volume " + in_quotes(same->name) +
+                                          " has continued from the same sync on another member. "
+                                          "Delete " +
+                                          kept.store + " if you do not need it");
+  const auto uuids = instances::uuids_after_failover(kept.sync);
+  std::vector<object> snapshots;
+  for (const auto& row : kept.records->kept) {
+    auto one = std::get<volume_snapshot>(row);
+    one.uuid = value_in(uuids, one.uuid);
+    one.head = head_of_copy(one);
+    one.home = v.head.project;
+    if (!one.uuid.empty()) snapshots.emplace_back(std::move(one));
+  }
+  v.uuid = copy.promoted_uuid();
+  MUSTER_TRY(
+      ctx.submit(by, remake_object{{table::volume, v.head.project, {}}, {}, v, true, snapshots}));
+  fault_point("volume_recovery.after_record");
+  return finish_promotion(ctx, copy);
 }
 
 status keep_detached_volumes(const context& ctx, const state_view& s, const std::string& store,
@@ -178,7 +220,10 @@ status keep_detached_volumes(const context& ctx, const state_view& s, const std:
         std::ranges::none_of(attached,
                              [&](const auto& one) { return one.row.head.id.value == v.id; }))
       request.ids.push_back(std::to_string(v.id));
-  return request.ids.empty() ? ok() : box::run(request, kept_volume_timeout);
+  if (request.ids.empty()) return ok();
+  MUSTER_TRY(box::run(request, kept_volume_timeout));
+  pass_records_to_kept_volumes(store, *sync);
+  return ok();
 }
 
 status keep_forgotten_volumes(const context& ctx, const instance& i, const std::string& store,

@@ -1,7 +1,7 @@
 #pragma once
 #include "actors/replicas/context.hpp"
 #include "schemas/attached_volumes.hpp"
-#include "storage/instances/replicas_core.hpp"
+#include "storage/instances/replica_records.hpp"
 
 /// The replicas of custom volumes on a replica member. Such a replica is a part of an instance's
 /// replica while the instance has the volume, and is kept by itself afterwards.
@@ -12,6 +12,13 @@ std::optional<volume> volume_with_id(const state_view& s, std::uint64_t id);
 /// gets a directory of its own, which stays until an operator recovers or deletes it.
 status set_volume_aside(const std::string& store, const instances::sync_manifest& sync,
                         std::uint64_t volume);
+/// Stores the records of the volumes that have left the replica in `store` since the sync `before`
+/// beside their files. Must precede the update of the replica's own records.
+void pass_records_to_kept_volumes(const std::string& store, const instances::sync_manifest& before);
+/// Makes a kept replica a further volume, and leaves the volume that it was synced from alone.
+/// @param v the new volume's record, whose snapshots are among the replica's records
+status recover_as_new_volume(const context& ctx, const caller& by,
+                             const instances::stored_replica& kept, volume v);
 /// Takes the volumes out of the instance's replica in `store` that this member must keep.
 /// @param attached the volumes that stay in the instance's replica
 status keep_detached_volumes(const context& ctx, const state_view& s, const std::string& store,

@@ -65,13 +65,15 @@ std::string kept_volume_store(const std::string& store, std::uint64_t volume,
 
 bool is_kept_volume_store(const std::string& name) { return name.starts_with('v'); }
 
-status claim_store_like(const std::string& from, const std::string& to) {
+status claim_store_like(const std::string& from, const std::string& to, std::uint64_t volume) {
   constexpr mode_t ours = 0700;
   const auto text = storage::read_file(from + ownership_file_name);
   MUSTER_TRY(text);
   const auto data_dir = data_directory_of(to);
   MUSTER_TRY(data_dir);
-  MUSTER_TRY(note_replica_claim(*data_dir, claim_name(to, instance_in_ownership_file(*text)), {}));
+  const auto instance = instance_in_ownership_file(*text);
+  if (has_replica_claim(*data_dir, claim_name(from, instance), volume))
+    MUSTER_TRY(note_replica_claim(*data_dir, claim_name(to, instance), {}));
   if (::mkdir(to.c_str(), ours) != 0 && errno != EEXIST) return creation_failure(to);
   MUSTER_TRY(storage::write_file_durably(to + ownership_file_name, *text));
   return storage::sync_directory(std::filesystem::path(to).parent_path());
@@ -114,12 +116,6 @@ bool is_own_store(const std::string& data_dir, const std::string& store,
          (cluster.empty() || ownership_file_has(*text, "cluster", cluster)) &&
          (!ownership_file_has(*text, "noted", "true") ||  // from an earlier release
           has_replica_claim(data_dir, claim_name(store, instance_in_ownership_file(*text)), 0));
-}
-
-bool is_from_before_join(const std::string& data_dir, const std::string& store) {
-  const auto text = storage::read_file(store + ownership_file_name);
-  return text && !ownership_file_has(*text, "life", storage::lineage_id_of(data_dir)) &&
-         !text->contains("\nlife: before-");
 }
 
 void prune_unused_claims(const std::string& data_dir) {

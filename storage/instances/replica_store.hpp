@@ -37,8 +37,9 @@ std::string kept_volume_store(const std::string& store, std::uint64_t volume,
 bool is_kept_volume_store(const std::string& name);
 /// The subdirectory of such a directory with the volume's current files. It is created last.
 constexpr const char* kept_volume_part = "/volume";
-/// Creates the directory `to` as another replica store of this server, like `from`.
-status claim_store_like(const std::string& from, const std::string& to);
+/// Creates the directory `to` for a volume of the replica store `from`. The new directory counts as
+/// accepted only if this server has accepted that volume in `from`.
+status claim_store_like(const std::string& from, const std::string& to, std::uint64_t volume);
 /// Returns whether a replica in one of this server's pools is based on the image.
 bool is_base_of_a_replica(const std::string& data_dir, const std::string& image);
 /// Creates the replica store and records which instance it belongs to.
@@ -50,9 +51,6 @@ status claim_store(const std::string& data_dir, const std::string& store,
 /// @param cluster the cluster that the directory must belong to; if empty, any cluster is accepted
 bool is_own_store(const std::string& data_dir, const std::string& store,
                   const std::string& cluster = {});
-/// Returns whether the replica directory is from before this server's last join, restore or
-/// recovery. Such a directory lacks its note even if no disk was set back.
-bool is_from_before_join(const std::string& data_dir, const std::string& store);
 /// Deletes the notes of the replicas that this server no longer has: see replica_claims.hpp.
 void prune_unused_claims(const std::string& data_dir);
 /// Returns whether the directory was made for `cluster`, and has no sync that could be promoted or

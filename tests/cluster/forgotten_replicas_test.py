@@ -13,7 +13,7 @@ from loopback import wait_for
 MAINTENANCE_S = 25
 
 
-class ForgottenReplicas(DisasterTest):
+class ForgottenTest(DisasterTest):
     def setUp(self):
         self.owner, self.holder = self.start(2)
 
@@ -40,6 +40,15 @@ class ForgottenReplicas(DisasterTest):
         self.error_of("PUT", "/1.0/instances/db/state", {"action": "stop", "force": True})  # the instance may not have started
         wait_for(lambda: self.asked.muster("replica", "promote", "db").returncode == 0, DEADLINE_S, 0.5)
 
+    def recovered_text_of(self, volume):
+        """Recovers the replica of a volume that has other files, after the cleanup has had time to run."""
+        time.sleep(MAINTENANCE_S)
+        wait_for(lambda: any(f"default/{volume}" in one["cause"] for one in self.problems("files_unlisted")), DEADLINE_S, 0.5)
+        self.recover_files(self.holder)
+        return self.text_of(("data", f"{volume}-replica"))
+
+
+class ForgottenReplicas(ForgottenTest):
     def test_instance_waits_for_the_replica_that_it_got_after_the_copy(self):
         self.launch("db", self.owner)
         put_back = self.copy_all_but_the_replicas()
@@ -119,7 +128,7 @@ class ForgottenReplicas(DisasterTest):
         self.api.done("POST", "/1.0/instances/db?target=n1", {"migration": True})
         self.incus("storage", "volume", "attach", "data", "logs", "db", "data", "/data")
         self.sync("db")
-        self.assertEqual(self.texts_in_named_replicas(), [later])
+        self.assertEqual(self.recovered_text_of("logs"), later)
         self.muster("undelete", "db-before-failover")
         self.assertEqual(self.text_of("db-before-failover"), older)
 
@@ -135,58 +144,13 @@ class ForgottenReplicas(DisasterTest):
         self.sync("db")
         self.boot_from(put_back)
         self.promote_newer_replica()
-        wait_for(lambda: any("replica in " in one["cause"] and "default/newer" in one["cause"] for one in self.problems("files_unlisted")), DEADLINE_S, 0.5)
-        refusal = self.holder.unix().ask("POST", "/internal/recover/import", {"pools": [{"name": "data"}]}).json["error"]
-        kept, = re.findall(r'directory (\S+) cannot be recovered \(it is a replica of the storage volume "older"', refusal)
         self.error_of("PUT", "/1.0/instances/db/state", {"action": "stop", "force": True})
         for line in ("move db --target n1", "storage volume attach data older db older /older", "config set db cluster.replicas=1"):
             self.incus(*line.split())
         self.sync("db")
-        time.sleep(MAINTENANCE_S)
-        self.assertEqual(pathlib.Path(kept, "volume/files/text").read_text(), self.texts["data", "older"])
+        self.assertEqual(self.recovered_text_of("older"), self.texts["data", "older"])
         self.muster("replica", "promote", "data/newer")
         self.assertEqual(self.text_of(("data", "newer")), self.texts["data", "newer"])
-
-    def texts_in_named_replicas(self):
-        """Returns the texts in the replicas of volumes that the status names, after the cleanup has had time to run."""
-        time.sleep(MAINTENANCE_S)
-        named = wait_for(lambda: [path for one in self.problems("files_unlisted") for path in re.findall(r"replica in (\S+\d)", one["cause"])], DEADLINE_S, 0.5)
-        return [pathlib.Path(path, "volume/files/text").read_text() for path in named]
-
-    def test_volume_that_was_written_between_two_detachments_keeps_its_later_replica(self):
-        self.launch("db", self.owner, REPLICATED, volume="logs")
-        self.sync("db")
-        self.incus("delete", "--force", "db")
-        wait_for(lambda: glob.glob(f"{self.disk_of(self.holder)}/replicas/v*/records"), DEADLINE_S, 0.5)
-        self.launch("web", self.owner, REPLICATED)
-        put_back = self.copy_all_but_the_replicas()
-        self.incus("storage", "volume", "attach", "data", "logs", "web", "logs", "/data")
-        self.sync("web")
-        later = self.write_volume("logs")
-        self.sync("web")
-        self.incus("delete", "--force", "web")
-        wait_for(lambda: not glob.glob(f"{self.disk_of(self.holder)}/replicas/i*"), DEADLINE_S, 0.5)
-        self.boot_from(put_back)
-        self.incus("storage", "volume", "attach", "data", "logs", "web", "logs", "/data")
-        self.sync("web")
-        self.assertIn(later, self.texts_in_named_replicas())
-
-    def test_instance_that_was_created_after_the_copy_with_an_older_volume_is_offered(self):
-        self.launch("db", self.owner, REPLICATED, volume="logs")
-        self.sync("db")
-        put_back = self.copy_all_but_the_replicas()
-        self.incus("delete", "--force", "db")
-        text = self.launch("web", self.owner, REPLICATED)
-        self.incus("storage", "volume", "attach", "data", "logs", "web", "logs", "/data")
-        later = self.write_volume("logs")
-        self.sync("web")
-        self.boot_from(put_back)
-        self.assertIn("replica of instance default/web", self.wait_problem("files_unlisted")["cause"])
-        self.recover_files(self.holder)
-        self.muster("replica", "promote", "web", "--no-start")
-        self.assertEqual(self.text_of("web"), text)
-        self.sync("db")
-        self.assertIn(later, self.texts_in_named_replicas())
 
     def test_replica_of_an_instance_that_was_undeleted_after_the_copy_stays(self):
         self.launch("db", self.owner, REPLICATED)
@@ -200,6 +164,18 @@ class ForgottenReplicas(DisasterTest):
         self.boot_from(put_back)
         named, = re.findall(r"replica in (\S+\d)", self.wait_problem("files_unlisted")["cause"])
         self.assertIn(later, [path.read_text() for path in pathlib.Path(named).glob("**/text")])
+
+    def test_files_of_an_instance_that_was_undeleted_after_the_copy_replace_its_record(self):
+        self.launch("db", self.owner)
+        put_back = self.copy_servers({self.owner: [self.owner.dir], self.holder: [self.holder.dir]})
+        self.incus("delete", "--force", "db")
+        wait_for(lambda: self.asked.muster("undelete", "db").returncode == 0, DEADLINE_S, 0.5)
+        self.act("db", "start")
+        later = self.write("db")
+        self.boot_from(put_back)
+        self.wait_problem("files_missing")
+        self.recover_files(self.owner)
+        self.assertEqual(self.text_of("db"), later)
 
     def test_replica_of_a_deleted_instance_goes_from_a_pool_that_is_mounted_after_the_boot(self):
         self.create_btrfs_pool()

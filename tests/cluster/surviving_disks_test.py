@@ -10,6 +10,7 @@ import unittest
 
 from clients import run_in
 from disasters import DEADLINE_S, REPLICATED, ROLLBACK_KINDS, DisasterTest
+from image_builder import damage, fingerprint_of
 from loopback import wait_for
 
 VOLUMES = "/1.0/storage-pools/data/volumes/custom"
@@ -193,14 +194,26 @@ class Replicas(DisasterTest):
         self.assertEqual(run_in(self.api, "db-replica", "cat", "/text", "/data/text")[1], deleted)
         self.assertEqual((self.text_of("db"), self.text_of(("data", "logs"))), namesakes)
 
-    def test_volume_of_a_deleted_instance_keeps_its_replica_after_a_rejoin(self):
-        owner, holder = self.replicate()
+    def test_replica_of_a_deleted_instance_is_recovered_without_touching_its_volume(self):
+        _, holder = self.replicate()
+        synced = self.texts["data", "logs"]
         holder.power_off()
         self.incus("delete", "--force", "db")
+        self.write_volume("logs")
         self.rejoin(holder)
-        wait_for(lambda: glob.glob(f"{self.disk_of(holder)}/replicas/v*/records"), DEADLINE_S, 0.5)
-        owner.power_off()
-        wait_for(lambda: self.asked.muster("replica", "promote", "data/logs").returncode == 0, DEADLINE_S, 0.5)
+        self.recover_files(holder)
+        self.muster("replica", "promote", "db")
+        self.assertEqual({disk: self.text_of(disk) for disk in self.texts}, self.texts)
+        self.assertEqual((self.text_of(("data", "logs-replica")), self.problems("files_missing")), (synced, []))
+
+    def test_promotion_of_an_adopted_replica_spares_a_volume_that_has_moved_to_its_member(self):
+        _, holder = self.replicate()
+        holder.power_off()
+        self.incus("delete", "--force", "db")
+        self.write_volume("logs")
+        self.rejoin(holder)
+        wait_for(lambda: not self.error_of("POST", f"{VOLUMES}/logs?target={holder.name}", {
+            "name": "logs", "pool": "data", "migration": True, "source": {"location": "n4"}}), DEADLINE_S, 0.5)
         self.recover_files(holder)
         self.muster("replica", "promote", "db")
         self.assertEqual({disk: self.text_of(disk) for disk in self.texts}, self.texts)
@@ -291,6 +304,18 @@ class Volumes(DisasterTest):
         self.recover_files(self.server)
         self.assertEqual({disk: self.text_of(disk) for disk in self.texts}, self.texts)
         self.assertEqual((len(self.api.get(f"{VOLUMES}/mail/snapshots").metadata), self.problems(*ROLLBACK_KINDS)), (1, []))
+
+
+class Images(DisasterTest):
+    def test_only_intact_file_of_an_image_survives_a_rejoin(self):
+        first, second = self.start(2)
+        fingerprint = self.api.get("/1.0/images/aliases/tiny").metadata["target"]
+        wait_for(lambda: len(self.api.get(f"/1.0/images/{fingerprint}").metadata["locations"]) == 2, DEADLINE_S, 0.3)
+        self.reset(second)
+        damage(first, fingerprint)
+        self.muster("join", self.replacement_token(second), on=second)
+        wait_for(lambda: "n2" in self.api.get(f"/1.0/images/{fingerprint}").metadata["locations"], DEADLINE_S, 0.3)
+        self.assertEqual(fingerprint_of(self.api.get(f"/1.0/images/{fingerprint}/export").body), fingerprint)
 
 
 class RunningContainers(DisasterTest):

@@ -138,18 +138,24 @@ outcome create_with_kept(transaction& tx, const requestor& who, const remake_obj
 }
 
 /// Gives the record of a volume without files the recovered files. The volume keeps its id, its
-/// users and its replicas, which may be newer than those files.
+/// users and its replicas, which may be newer than those files. A volume with replicas also keeps
+/// its position, so that older files are held.
 outcome replace_lost_volume(transaction& tx, const requestor& who, const volume& lost,
                             const remake_object& b) {
   if (lost.head.modified != b.expected)
     return refuse(errc::changed, "the storage volume was changed in the meantime; try again");
   auto replicas = replicas_of(tx, lost);
+  auto position = tx.row<file_position>({}, lost.head.id);
   erase_dependents(tx, lost);
   tx.erase(key_of(lost));
   const auto made = create_with_kept(tx, who, b, lost.head.id);
   for (auto& replica : replicas) {
     replica.stands_in = false;
     if (made.done && replica.on() != std::get<volume>(b.value).owner) tx.add(replica);
+  }
+  if (made.done && position && !tx.all<volume_replica>(project_id{lost.head.id.value}).empty()) {
+    position->fault = file_fault::none;
+    tx.put(*position);
   }
   return made;
 }

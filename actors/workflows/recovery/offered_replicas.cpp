@@ -12,6 +12,7 @@
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "schemas/relations/references.hpp"
+#include "schemas/shared_pools.hpp"
 #include "schemas/volume_replicas.hpp"
 #include "storage/instances/replica_claims.hpp"
 #include "storage/instances/replica_store.hpp"
@@ -49,40 +50,42 @@ bool is_instance_replica_needed(const state_view& s, member_id self, stored_repl
 }
 
 bool is_volume_replica_needed(const state_view& s, member_id self, stored_replica& replica) {
-  const auto v = replicas::volume_with_id(s, replica.sync.volumes.front().id);
-  if (!v) return true;
-  if (!replica.records) replica.records = instances::replica_records_of(s, *v);
-  const bool lacks_files =
-      !check_not_held(s, *v) || awaits_promotion(s, *v) || is_recorded_offline(s, v->owner);
-  if (lacks_files && !replica_on(s, v->head.id, self)) return true;
-  if (!instances::is_forgotten(replica.store)) return false;
-  const auto name = in_quotes(name_of(replica.records->row));
-  replica.records = fail(errc::conflict,
-                         "it is a replica of the storage volume " + name +
-                             " from a time that the records have lost, and may have later writes");
-  return true;
+  const auto& synced = replica.sync.volumes.front();
+  const auto v = replicas::volume_with_id(s, synced.id);
+  if (v && v->uuid == synced.uuid && !replica.records)
+    replica.records = instances::replica_records_of(s, *v);
+  return instances::is_forgotten(replica.store) ||
+         !replicas::is_recorded_volume_replica(s, self, replica);
 }
 
-/// Takes the volumes out of the instance's replica that its promotion must not replace: those whose
-/// ids other volumes have got, and those that have other files. Files on another member count only
-/// if the instance has no record, because a promotion otherwise outranks them.
-status set_recorded_volumes_aside(const state_view& s, member_id self, stored_replica& replica) {
-  if (!replica.instance_id) return ok();
+/// Returns whether a replica of the volume `row` must become a volume of its own: the volume has
+/// other files, which a later sync would send over the replica, or another object has its id.
+bool needs_new_volume(const state_view& s, const object& row) {
+  const auto id = head_of(row).id;
+  const auto v = replicas::volume_with_id(s, id.value);
+  if (!v) return !s.referring<instance>(by_id(table::instance, id)).empty();
+  return v->head.created_ms != head_of(row).created_ms ||
+         (!has_lost_files(s, *v) && !awaits_promotion(s, *v) && !instance_with_only_copy(s, *v));
+}
+
+/// Takes the volumes that need a record of their own out of the instance's replica, and returns
+/// their directories. If the instance has a record, its promotion outranks files on other members.
+result<std::vector<std::string>> set_recorded_volumes_aside(const state_view& s, member_id self,
+                                                            stored_replica& replica) {
   const bool has_record = !s.referring<instance>(by_uuid(replica.sync.instance)).empty();
   const auto before = replica.sync;
+  std::vector<std::string> stores;
   for (const auto& row : replica.records->kept) {
+    if (table_of(row) != table::volume || !needs_new_volume(s, row)) continue;
     const auto id = head_of(row).id.value;
-    const auto v = table_of(row) == table::volume ? replicas::volume_with_id(s, id) : std::nullopt;
-    if (!v) continue;
-    const bool has_files =
-        !has_lost_files(s, *v) && !awaits_promotion(s, *v) && !instance_with_only_copy(s, *v);
-    if (v->head.created_ms == head_of(row).created_ms &&
-        (!has_files || (has_record && v->owner != self)))
+    const auto v = replicas::volume_with_id(s, id);
+    if ((has_record && v && v->head.created_ms == head_of(row).created_ms && v->owner != self) ||
+        std::erase_if(replica.sync.volumes, [&](const auto& one) { return one.id == id; }) == 0)
       continue;
-    if (std::erase_if(replica.sync.volumes, [&](const auto& one) { return one.id == id; }) != 0)
-      MUSTER_TRY(replicas::set_volume_aside(replica.store, before, id));
+    MUSTER_TRY(replicas::set_volume_aside(replica.store, before, id));
+    stores.push_back(instances::kept_volume_store(replica.store, id, before));
   }
-  return ok();
+  return stores;
 }
 
 /// Returns `name` if it is free, and otherwise the first free name of NAME-replica, NAME-replica2
@@ -153,7 +156,14 @@ result<adopt_replica> adoption_of(const state_view& s, member_id self,
     return fail(errc::refused, "Project \"" + records.in.name + "\" or storage pool \"" +
                                    replica.pool + "\" is missing");
   adopt_replica command{records.row, self, records.kept, replica.sync.received_ms};
-  const auto volumes = s.all<volume>();
+  // After a rollback, a volume of another project may have got the id of a volume in the replica.
+  auto volumes = s.all<volume>();
+  std::erase_if(volumes, [&](const volume& v) {
+    const auto is_same = [&](const object& row) {
+      return head_of(row).id == v.head.id && head_of(row).created_ms == v.head.created_ms;
+    };
+    return !is_same(records.row) && std::ranges::none_of(records.kept, is_same);
+  });
   const auto home_of_volume = [&](object_id id) {
     const auto known = std::ranges::find(volumes, id, [](const volume& v) { return v.head.id; });
     return known == volumes.end() ? home_of(s, {in->value}, "storage.volumes")
@@ -165,15 +175,6 @@ result<adopt_replica> adoption_of(const state_view& s, member_id self,
                                    &instances::synced_volume::id) == 0;
   };
   std::erase_if(command.kept, is_absent);
-  const auto has_lost_its_id = [&](const object& row) {
-    return std::ranges::any_of(volumes, [&](const volume& v) {
-      return table_of(row) == table::volume && v.head.id == head_of(row).id &&
-             v.head.created_ms != head_of(row).created_ms;
-    });
-  };
-  if (has_lost_its_id(command.value) || std::ranges::any_of(command.kept, has_lost_its_id))
-    return fail(errc::conflict, "another storage volume has got the id of a volume in " +
-                                    replica.store + ": copy its files by hand");
   const auto relocate = [&](object& row) {
     if (auto* i = std::get_if<instance>(&row)) i->head.project = {in->value};
     if (auto* one = std::get_if<instance_snapshot>(&row)) one->home = {in->value};
@@ -193,6 +194,87 @@ result<adopt_replica> adoption_of(const state_view& s, member_id self,
   std::ranges::for_each(command.kept, relocate);
   avoid_taken_names(s, replica.pool, command);
   return command;
+}
+
+status recover_beside_original(const context& ctx, const caller& by, const stored_replica& kept) {
+  MUSTER_TRY(kept.records);
+  const auto s = ctx.server().local_view();
+  const auto command = adoption_of(*s, ctx.server().self(), kept);
+  MUSTER_TRY(command);
+  auto v = std::get<volume>(command->value);
+  const auto home = v.head.project;
+  v.head = head_of_copy(v);
+  v.head.project = home;
+  v.owner = ctx.server().self();
+  v.depends_on = {};
+  v.config.erase(kept_for_key);
+  v.name = free_name(std::string(name_of(kept.records->row)), [&](const std::string& name) {
+    return !s->referrers({table::volume, name}, table::volume, home).empty();
+  });
+  return replicas::recover_as_new_volume(ctx, by, kept, std::move(v));
+}
+
+/// Deals with the disks of an instance without a record whose volumes are not in its replica. The
+/// disk is detached if a volume has that name, and otherwise gets the record of a lost volume.
+status settle_other_disks(const context& ctx, const caller& by, adopt_replica& command) {
+  const auto s = ctx.server().local_view();
+  auto* i = std::get_if<instance>(&command.value);
+  if (i == nullptr || s->get(key_of(*i))) return ok();
+  auto unsynced = *i;
+  const auto home = home_of(*s, i->head.project, "storage.volumes");
+  for (const auto& [key, device] : expand(*s, *i).devices) {
+    const std::string name(volume_in(value_in(device, "source")));
+    if (!device.contains("pool") || name.empty()) continue;
+    const bool is_synced = std::ranges::any_of(command.kept, [&](const object& row) {
+      return table_of(row) == table::volume && name_of(row) == name;
+    });
+    const auto is_local = [&](const volume& v) {
+      const auto pool = state::pool_name(*s, v);
+      return pool == device.at("pool") && !is_shared_pool(*s, pool);
+    };
+    if (!is_synced &&
+        std::ranges::none_of(s->referring<volume>({table::volume, name}, home), is_local))
+      continue;
+    unsynced.devices.erase(key);
+    if (is_synced) continue;
+    ctx.log("warning", "The instance " + in_quotes(i->name) + " is recovered without its disk " +
+                           in_quotes(key) + ", because its replica lacks the volume " +
+                           in_quotes(name));
+    i->devices.erase(key);
+    if (expand(*s, *i).devices.contains(key)) i->devices[key] = {{"type", "none"}};
+  }
+  return record_missing_volumes(ctx, by, unsynced);
+}
+
+status adopt_with_records(const context& ctx, const caller& by, const stored_replica& replica) {
+  auto command = adoption_of(*ctx.server().local_view(), ctx.server().self(), replica);
+  MUSTER_TRY(command);
+  MUSTER_TRY(settle_other_disks(ctx, by, *command));
+  MUSTER_TRY(ctx.submit(by, *std::move(command)));
+  MUSTER_TRY(instances::unmark_forgotten(replica.store));
+  return replicas::claim_replica(ctx, replica);
+}
+
+status adopt_instance_replica(const context& ctx, const caller& by, stored_replica replica) {
+  const auto s = ctx.server().local_view();
+  const auto self = ctx.server().self();
+  // The files themselves may have been recovered by the same request.
+  if (!is_instance_replica_needed(*s, self, replica)) return ok();
+  MUSTER_TRY(replica.records);
+  MUSTER_TRY(adoption_of(*s, self, replica));
+  const auto others = s->referring<instance>(by_id(table::instance, replica.instance_id));
+  if ((!others.empty() && others.front().uuid != replica.sync.instance) ||
+      replicas::volume_with_id(*s, replica.instance_id.value))
+    return fail(errc::conflict,
+                "another instance or volume has got its id. Delete that object and "
+                "try again, or copy the files from " +
+                    replica.store);
+  const auto aside = set_recorded_volumes_aside(*s, self, replica);
+  MUSTER_TRY(aside);
+  for (const auto& kept : instances::find_stored_replicas(ctx.server().data_dir(), {replica.pool}))
+    if (std::ranges::contains(*aside, kept.store))
+      MUSTER_TRY(recover_beside_original(ctx, by, kept));
+  return adopt_with_records(ctx, by, replica);
 }
 
 }  // namespace
@@ -220,29 +302,13 @@ std::vector<stored_replica> find_offered_replicas(const state_view& s, member_id
 
 status adopt_offered_replica(const context& ctx, const caller& by, const stored_replica& offered) {
   MUSTER_TRY(offered.records);
+  if (offered.instance_id) return adopt_instance_replica(ctx, by, offered);
   const auto s = ctx.server().local_view();
-  auto replica = offered;
-  // The files themselves may have been recovered by the same request.
-  if (auto again = replica; replica.instance_id) {
-    if (!is_instance_replica_needed(*s, ctx.server().self(), again)) return ok();
-    MUSTER_TRY(again.records);
-  }
-  MUSTER_TRY(set_recorded_volumes_aside(*s, ctx.server().self(), replica));
-  auto command = adoption_of(*s, ctx.server().self(), replica);
-  MUSTER_TRY(command);
-  if (auto* i = std::get_if<instance>(&command->value); i && !s->get(key_of(*i))) {
-    auto unsynced = *i;
-    for (const auto& row : command->kept)
-      std::erase_if(unsynced.devices, [&](const auto& device) {
-        return table_of(row) == table::volume &&
-               volume_in(value_in(device.second, "source")) == name_of(row);
-      });
-    MUSTER_TRY(record_missing_volumes(ctx, by, unsynced));
-  }
-  MUSTER_TRY(ctx.submit(by, *std::move(command)));
-  MUSTER_TRY(instances::unmark_forgotten(replica.store));
-  return instances::claim_store(ctx.server().data_dir(), replica.store, replica.sync.cluster,
-                                replica.sync.instance);
+  // A member has one replica of a volume, so a second copy would displace the recorded copy.
+  if (needs_new_volume(*s, offered.records->row) ||
+      replica_on(*s, head_of(offered.records->row).id, ctx.server().self()))
+    return recover_beside_original(ctx, by, offered);
+  return adopt_with_records(ctx, by, offered);
 }
 
 }  // namespace muster::workflows

@@ -81,6 +81,23 @@ bool is_record_of(const state_view& s, const volume& old, const volume& recovere
          (old.uuid == recovered.uuid || (old.pool == recovered.pool && old.name == recovered.name));
 }
 
+/// Prepares the position of a volume's files for the record that replaces `old`. Older files stay
+/// behind the recorded position, so the volume is held and does not displace its replica.
+status align_position(const state_view& s, const std::optional<volume>& old, const volume& next,
+                      const std::string& directory) {
+  const auto is_elsewhere = [&](const volume_replica& one) { return one.on() != next.owner; };
+  if (!old || std::ranges::none_of(replicas_of(s, *old), is_elsewhere))
+    return instances::forget_position(directory);
+  const auto recorded = last_position_of(s, old->head.id).position;
+  auto files = instances::load_position(directory).value_or(instances::stored_position{});
+  // A volume that is synced with its instance is compared together with that instance.
+  if (files.of == old->head.id && files.current < recorded && !instance_with_only_copy(s, *old))
+    return ok();
+  files.of = old->head.id;
+  files.current = files.confirmed = recorded;
+  return instances::store_position(directory, files);
+}
+
 status recover_volume(const context& ctx, const caller& by, const state_view& s,
                       const lost_one& lost, project_id home) {
   auto v = std::get<volume>(lost.was.row);
@@ -90,12 +107,14 @@ status recover_volume(const context& ctx, const caller& by, const state_view& s,
   v.pool = s.by_name<storage_pool>({}, lost.pool)->head.id;
   const auto kept = recreated_snapshots<volume_snapshot>(lost, home);
   remake_object command{{table::volume, home, {}}, {}, v, true, kept};
+  std::optional<volume> replaced;
   for (const auto& old : s.all<volume>(home))
-    if (is_record_of(s, old, v)) {
-      command.replaces = key_of(old);
-      command.expected = old.head.modified;
-    }
-  MUSTER_TRY(instances::forget_position(lost.folder));
+    if (is_record_of(s, old, v)) replaced = old;
+  if (replaced) {
+    command.replaces = key_of(*replaced);
+    command.expected = replaced->head.modified;
+  }
+  MUSTER_TRY(align_position(s, replaced, v, lost.folder));
   const auto made = ctx.submit(by, std::move(command));
   MUSTER_TRY(made);
   std::vector<std::string> uuids{v.uuid};
@@ -187,7 +206,9 @@ status check_has_no_files(const context& ctx, const instance& old, const lost_on
       ctx.online().contains(old.owner))
     return fail(errc::busy,
                 "the instance is being moved to another member, as \"" + old.name + "\"");
-  if (old.status == instance_status::error || old.status == instance_status::creating) return ok();
+  if (old.status == instance_status::error || old.status == instance_status::creating ||
+      has_lost_files(*ctx.server().local_view(), old))
+    return ok();
   return fail(errc::conflict, "the instance exists as \"" + old.name +
                                   "\", with files of its own. Copy what you need from " +
                                   lost.folder);

@@ -41,7 +41,7 @@ status keep_volume(const std::string& store, const sync_manifest& held, const sy
   alone.image.clear();
   alone.volumes = {v};
   alone.received_ms = confirmed_at_ms(store, held);
-  MUSTER_TRY(claim_store_like(store, kept));
+  MUSTER_TRY(claim_store_like(store, kept, v.id));
   MUSTER_TRY(storage::write_file_durably(kept + manifest_name, text_of(alone)));
   const storage::write_error_watch disk(kept);
   for (const auto& uuid : v.snapshots)

@@ -19,7 +19,7 @@ class OlderVoter(DisasterTest):
             self.api.done("POST", "/1.0/profiles", {"name": f"{prefix}-{number}"})
 
     def wait_for_exclusion(self):
-        self.assertIn("n2", self.wait_problem("records_set_back")["cause"])
+        self.assertEqual(self.wait_problem("records_set_back")["member"], "n2")
         self.assertIn("muster recover", self.stand_by.unix().get("/1.0/profiles").json["error"])
 
     def test_stand_by_keeps_its_later_files_although_the_voter_has_overtaken_its_log(self):

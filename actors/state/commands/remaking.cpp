@@ -17,6 +17,7 @@
 #include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/file_positions.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "schemas/volume_replicas.hpp"
@@ -155,6 +156,7 @@ outcome replace_lost_volume(transaction& tx, const requestor& who, const volume&
   }
   if (made.done && position && !tx.all<volume_replica>(project_id{lost.head.id.value}).empty()) {
     position->fault = file_fault::none;
+    position->lineage = lineage_of(b.value);
     tx.put(*position);
   }
   return made;

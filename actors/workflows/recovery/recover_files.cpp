@@ -214,6 +214,20 @@ status check_has_no_files(const context& ctx, const instance& old, const lost_on
                                   lost.folder);
 }
 
+/// Returns the records of the lost instance, which its files are to replace. A record whose files
+/// are missing may still ask for a start, and is stopped.
+result<std::vector<instance>> records_without_files(const context& ctx, const caller& by,
+                                                    const state_view& s, const lost_one& lost) {
+  auto all = s.referring<instance>(by_uuid(std::get<instance>(lost.was.row).uuid));
+  for (auto& old : all) {
+    MUSTER_TRY(check_has_no_files(ctx, old, lost));
+    if (old.wanted == power::stopped || !has_lost_files(s, old)) continue;
+    MUSTER_TRY(ctx.submit(by, want_instance{key_of(old), power::stopped, "stop"}));
+    old = ctx.server().local_view()->row<instance>(old.head.project, old.head.id).value_or(old);
+  }
+  return all;
+}
+
 /// Removes the settings by which an application or an evacuation would act on a recovered instance.
 void release_from_automation(const state_view& s, instance& i, bool had_record) {
   // A former replica of an application would otherwise start at the next boot beside its
@@ -230,11 +244,11 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
                         const lost_one& lost, project_id home) {
   auto i = std::get<instance>(lost.was.row);
   const auto before = i.head.id;
-  const auto replaced = s.referring<instance>(by_uuid(i.uuid));
-  for (const auto& old : replaced) {
-    MUSTER_TRY(check_has_no_files(ctx, old, lost));
+  const auto records = records_without_files(ctx, by, s, lost);
+  MUSTER_TRY(records);
+  const auto& replaced = *records;
+  for (const auto& old : replaced)
     if (awaits_promotion(old)) apply_pending_settings(i, old);
-  }
   i.head = head_of_copy(i);
   i.head.project = home;
   i.owner = ctx.server().self();

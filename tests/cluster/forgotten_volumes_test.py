@@ -101,7 +101,7 @@ class ForgottenVolumes(ForgottenTest):
         put_back()
         self.rejoin(self.owner)
         self.recover_files(self.owner)
-        wait_for(lambda: any("logs" in one["cause"] for one in self.problems("files_set_back")), DEADLINE_S, 0.5)
+        self.assertIn("/logs", self.wait_problem("files_set_back")["entity_url"])
         self.muster("replica", "promote", "data/logs")
         self.assertEqual(self.text_of(("data", "logs")), later)
 

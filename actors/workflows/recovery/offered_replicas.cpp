@@ -222,7 +222,8 @@ status settle_other_disks(const context& ctx, const caller& by, adopt_replica& c
   if (i == nullptr || s->get(key_of(*i))) return ok();
   auto unsynced = *i;
   const auto home = home_of(*s, i->head.project, "storage.volumes");
-  for (const auto& [key, device] : expand(*s, *i).devices) {
+  const auto devices = expand(*s, *i).devices;
+  for (const auto& [key, device] : devices) {
     const std::string name(volume_in(value_in(device, "source")));
     if (!device.contains("pool") || name.empty()) continue;
     const bool is_synced = std::ranges::any_of(command.kept, [&](const object& row) {

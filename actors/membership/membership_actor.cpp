@@ -25,7 +25,7 @@ bool is_due(node::node& server, task which) {
     case task::resume_join:
       return server.has_interrupted_join();
     case task::stop_duplicates:
-      return server.is_former_member() || server.identity().is_ahead_of_cluster();
+      return server.is_former_member() || server.identity().is_excluded();
   }
   return false;
 }

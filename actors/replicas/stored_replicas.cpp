@@ -299,7 +299,7 @@ status receive_replica_sync(const context& ctx, const instance& i, const std::st
   fault_point("arrival.after_files");
   if (!taken && !is_mirror) free_unfinished_parts(ctx, *store);
   if (taken && !is_mirror) ctx.replica_space().count_deleted_snapshot(*store);
-  if (before) pass_records_to_kept_volumes(*store, *before);
+  if (before) record_kept_volumes(ctx, *store, *before);
   if (taken) note_received_sync(ctx, i, {pool, *store});
   return taken;
 }

@@ -152,6 +152,17 @@ status mark_later_detached_volumes(const context& ctx, const instance& i,
   return ok();
 }
 
+/// Stores the records of the volumes that have left the replica in `store` since the sync `before`
+/// beside their files.
+void pass_records_to_kept_volumes(const std::string& store,
+                                  const instances::sync_manifest& before) {
+  for (const auto& v : before.volumes)
+    if (const auto kept = instances::kept_volume_store(store, v.id, before);
+        ::access(kept.c_str(), F_OK) == 0)
+      ignore_error(instances::copy_volume_records(store, {v.id}, kept),
+                   "the maintenance stores the records of a volume that still exists");
+}
+
 }  // namespace
 
 std::optional<volume> volume_with_id(const state_view& s, std::uint64_t id) {
@@ -169,13 +180,12 @@ status set_volume_aside(const std::string& store, const instances::sync_manifest
   return instances::mark_forgotten(kept);
 }
 
-void pass_records_to_kept_volumes(const std::string& store,
-                                  const instances::sync_manifest& before) {
+void record_kept_volumes(const context& ctx, const std::string& store,
+                         const instances::sync_manifest& before) {
+  pass_records_to_kept_volumes(store, before);
   for (const auto& v : before.volumes)
-    if (const auto kept = instances::kept_volume_store(store, v.id, before);
-        ::access(kept.c_str(), F_OK) == 0)
-      ignore_error(instances::copy_volume_records(store, {v.id}, kept),
-                   "the maintenance stores the records of a volume that still exists");
+    if (::access(instances::kept_volume_store(store, v.id, before).c_str(), F_OK) == 0)
+      ignore_error(maintain_copies(ctx, v.id, before.cluster), "the maintenance tries again");
 }
 
 status recover_as_new_volume(const context& ctx, const caller& by,

@@ -12,9 +12,10 @@ std::optional<volume> volume_with_id(const state_view& s, std::uint64_t id);
 /// gets a directory of its own, which stays until an operator recovers or deletes it.
 status set_volume_aside(const std::string& store, const instances::sync_manifest& sync,
                         std::uint64_t volume);
-/// Stores the records of the volumes that have left the replica in `store` since the sync `before`
-/// beside their files. Must precede the update of the replica's own records.
-void pass_records_to_kept_volumes(const std::string& store, const instances::sync_manifest& before);
+/// Records the volumes that have left the replica in `store` since the sync `before`, beside their
+/// files and in the cluster. Must precede the update of the replica's own records.
+void record_kept_volumes(const context& ctx, const std::string& store,
+                         const instances::sync_manifest& before);
 /// Makes a kept replica a further volume, and leaves the volume that it was synced from alone.
 /// @param v the new volume's record, whose snapshots are among the replica's records
 status recover_as_new_volume(const context& ctx, const caller& by,

@@ -177,6 +177,23 @@ class ForgottenReplicas(ForgottenTest):
         self.recover_files(self.owner)
         self.assertEqual(self.text_of("db"), later)
 
+    def test_missing_files_that_return_are_kept_after_older_files_were_recovered_elsewhere(self):
+        older = self.launch("db", self.holder)
+        put_back = self.copy_servers({server: [self.disk_of(server)] for server in self.cluster.members})
+        self.act("db", "stop")
+        self.api.done("POST", "/1.0/instances/db?target=n1", {"migration": True})
+        self.act("db", "start")
+        later = self.write("db")
+        put_later_back = self.copy_disks(self.owner, self.disk_of(self.owner))
+        self.boot_from(put_back)
+        self.wait_problem("files_missing")
+        self.recover_files(self.holder)
+        self.assertIn("later writes are missing", self.wait_problem("rolled_back")["cause"])
+        put_later_back()
+        self.owner.power_on()
+        wait_for(lambda: self.asked.muster("undelete", "db-before-failover").returncode == 0, DEADLINE_S, 0.5)
+        self.assertEqual((self.text_of("db"), self.text_of("db-before-failover")), (older, later))
+
     def test_replica_of_a_deleted_instance_goes_from_a_pool_that_is_mounted_after_the_boot(self):
         self.create_btrfs_pool()
         self.launch("db", self.owner, REPLICATED, "fast")

@@ -105,6 +105,20 @@ class ForgottenVolumes(ForgottenTest):
         self.muster("replica", "promote", "data/logs")
         self.assertEqual(self.text_of(("data", "logs")), later)
 
+    def test_attached_volume_that_is_recovered_from_an_older_copy_waits(self):
+        self.holder, self.owner = self.owner, self.holder
+        self.launch("db", self.owner, REPLICATED, volume="logs")
+        self.sync("db")
+        put_back = self.copy_disks(self.owner, f"{self.disk_of(self.owner)}/custom")
+        self.act("db", "restart")
+        self.write_volume("logs")
+        self.sync("db")
+        put_back()
+        self.rejoin(self.owner)
+        self.recover_files(self.owner)
+        self.assertIn("/logs", self.wait_problem("files_set_back")["entity_url"])
+        self.assertIn("older than its record", self.error_of("PUT", "/1.0/instances/db/state", {"action": "start"}))
+
 
 if __name__ == "__main__":
     unittest.main()

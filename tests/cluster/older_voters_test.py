@@ -61,6 +61,42 @@ class OlderVoter(DisasterTest):
         self.wait_running("db")
         self.assertEqual((self.running_texts(), self.api.get("/1.0/profiles/lost-29").status), ([later], 200))
 
+    def test_excluded_member_stops_only_the_instance_that_runs_elsewhere_under_another_id(self):
+        older = self.launch("db", self.voter)
+        put_back = self.copy_voter()
+        mine = self.launch("mine", self.stand_by)
+        self.act("db", "stop")
+        self.api.done("POST", "/1.0/instances/db?target=n2", {"migration": True})
+        self.incus("delete", "db")
+        wait_for(lambda: self.asked.muster("undelete", "db").returncode == 0, DEADLINE_S, 0.5)
+        self.act("db", "start")
+        self.write("db")
+        self.stand_by.kill()
+        put_back()
+        self.voter.power_on()
+        other = self.launch("other", self.voter)  # gets the id of "mine"
+        self.stand_by.start().wait_ready()
+        wait_for(lambda: sorted(self.running_texts()) == [older, mine, other], DEADLINE_S, 0.5)
+
+    def test_voter_that_has_run_since_the_copy_stops_the_instance_that_had_moved(self):
+        self.launch("db", self.voter)
+        put_back = self.copy_voter()
+        self.voter.power_off()
+        self.voter.power_on()
+        self.wait_running("db")
+        self.act("db", "stop")
+        self.api.done("POST", "/1.0/instances/db?target=n2", {"migration": True})
+        self.act("db", "start")
+        later = self.write("db")
+        self.wait_until_idle(self.stand_by)
+        self.stand_by.kill()
+        put_back()
+        self.voter.power_on()
+        self.wait_running("db")
+        self.stand_by.start().wait_ready()
+        wait_for(lambda: self.running_texts() == [later], DEADLINE_S, 0.5)
+        self.assertIn("muster recover", self.voter.unix().get("/1.0/profiles").json["error"])
+
 
 if __name__ == "__main__":
     unittest.main()

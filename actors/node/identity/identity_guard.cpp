@@ -79,12 +79,9 @@ std::optional<failure> identity_guard::exclusion() const {
                   " Otherwise stop it, run `muster reset --data-dir " + server_.data_dir() +
                   " --yes`, and let it join again (`muster token " + name +
                   " --replace` on another member)" +
-                  (is_ahead ? ". Then run `incus admin recover` here" : ""));
-}
-
-bool identity_guard::is_ahead_of_cluster() const {
-  const std::lock_guard guard(lock_);
-  return is_excluded_ && history_.exclusion == leader_set_back_reason;
+                  (is_ahead ? ". Then run `incus admin recover` here"
+                            : ". If the other members have no quorum, first run `muster recover` "
+                              "on the one with the newest log"));
 }
 
 void identity_guard::exclude(const std::string& reason) {

@@ -33,8 +33,6 @@ public:
   /// about that. Returns nothing if the server is not excluded.
   [[nodiscard]] std::optional<failure> exclusion() const;
   [[nodiscard]] bool is_excluded() const { return is_excluded_; }
-  /// Returns whether this server is excluded because the cluster's records were set back.
-  [[nodiscard]] bool is_ahead_of_cluster() const;
   /// Excludes this server from the cluster until the server is reset, or is used to recover the
   /// cluster. Does not block.
   void exclude(const std::string& reason);

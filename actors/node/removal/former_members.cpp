@@ -9,7 +9,9 @@
 #include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/problems/warning_types.hpp"
+#include "schemas/relations/identities.hpp"
 #include "storage/identity.hpp"
+#include "storage/instances/container_files.hpp"
 #include "storage/threads/shared_map.hpp"
 
 #include <sstream>
@@ -43,8 +45,10 @@ std::optional<raise_warning> contact_warning(const state_view& s, member_id id) 
   return warning(*m, id, m->name + " has made contact, although it was declared dead");
 }
 
-std::optional<std::set<object_id>> ask_what_runs_elsewhere(node& server, const member& other) {
-  constexpr std::size_t answer_bytes_max = 4U << 20;
+/// Returns the UUIDs of the instances. After a rollback, the cluster may know an instance under
+/// another id, or have given its id to another instance.
+std::optional<std::set<std::string>> ask_what_runs_elsewhere(node& server, const member& other) {
+  constexpr std::size_t answer_bytes_max = 40U << 20;
   const auto deadline = clock::now() + limits::dial_deadline;
   const auto stream = server.dial_member(other.address, other.fingerprint, deadline);
   if (!stream) return std::nullopt;
@@ -52,17 +56,30 @@ std::optional<std::set<object_id>> ask_what_runs_elsewhere(node& server, const m
   ask.method = "POST";
   ask.target = "/internal/knock";
   ask.headers["X-Muster-Member"] = std::to_string(server.self().value);
-  ask.headers[elsewhere_header] = "1";
+  ask.headers[elsewhere_header] = server.identity().is_excluded() ? excluded_asker : "1";
   const auto answer = tls::ask(**stream, ask, {deadline, answer_bytes_max, {}});
   if (!answer || !answer->headers.contains(elsewhere_header)) return std::nullopt;
-  std::set<object_id> ids;
+  std::set<std::string> uuids;
   std::istringstream words(answer->body);
-  for (object_id id; words >> id.value;) ids.insert(id);
-  return ids;
+  for (std::string uuid; words >> uuid;) uuids.insert(uuid);
+  return uuids;
 }
 
-void kill_duplicates(const std::string& data_dir, const std::set<object_id>& elsewhere) {
-  auto running = instances::running_in(data_dir, &elsewhere);
+/// Returns the UUID of a local instance from its files, or else from this server's records.
+std::string local_uuid_of(node& server, object_id id) {
+  const auto who =
+      instances::load_container_identity(instances::container_directory(server.data_dir(), id));
+  if (who && !who->instance.empty()) return who->instance;
+  const auto rows = server.local_view()->referring<instance>(by_id(table::instance, id));
+  return rows.empty() ? std::string{} : rows.front().uuid;
+}
+
+void kill_duplicates(node& server, const std::set<std::string>& elsewhere) {
+  const auto& data_dir = server.data_dir();
+  auto running = instances::running_in(data_dir);
+  std::erase_if(running, [&](const instances::running_container& one) {
+    return !elsewhere.contains(local_uuid_of(server, instances::container_of_name(one.name)));
+  });
   if (running.empty()) return;
   log_line(log_part::server, log_level::warning,
            "Stopping the instances that the cluster runs on other members now: " +
@@ -91,19 +108,19 @@ void resolve_former_contacts(node& server) {
 }
 
 std::string instances_elsewhere(const state_view& s, member_id former) {
-  std::string ids;
+  std::string uuids;
   for (const auto& i : s.all<instance>())
     if (i.owner != former && i.status != instance_status::error &&
         (intent_of(i) != power::stopped || i.status == instance_status::running))
-      ids += std::to_string(i.head.id.value) + " ";
-  return ids;
+      uuids += i.uuid + " ";
+  return uuids;
 }
 
 bool stop_instances_running_elsewhere(node& server, const std::stop_token& stop) {
   for (const auto& m : server.local_view()->all<member>()) {
     if (stop.stop_requested() || m.id() == server.self()) continue;
     if (const auto elsewhere = ask_what_runs_elsewhere(server, m)) {
-      kill_duplicates(server.data_dir(), *elsewhere);
+      kill_duplicates(server, *elsewhere);
       break;
     }
   }

@@ -13,6 +13,8 @@ class node;
 
 /// The header with which a former member asks for `instances_elsewhere`, and the answer's header.
 constexpr const char* elsewhere_header = "x-muster-elsewhere";
+/// That header's value if the sender is excluded, which the cluster's records need not show.
+constexpr const char* excluded_asker = "excluded";
 
 // --- the cluster's side
 
@@ -20,7 +22,7 @@ constexpr const char* elsewhere_header = "x-muster-elsewhere";
 void note_former_contact(node& server, member_id id);
 /// On the leader: resolves the warnings about servers that have made no contact for a while.
 void resolve_former_contacts(node& server);
-/// Returns the ids of the instances that other members than `former` run, separated by spaces.
+/// Returns the UUIDs of the instances that other members than `former` run, separated by spaces.
 std::string instances_elsewhere(const state_view& s, member_id former);
 
 // --- the former member's side

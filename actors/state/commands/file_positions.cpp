@@ -4,6 +4,7 @@
 #include "actors/state/commands/remaking.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
+#include "actors/state/log_rules.hpp"
 #include "actors/state/networks/network_changes.hpp"
 #include "actors/state/references/volume_replicas.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
@@ -205,6 +206,12 @@ outcome handle(transaction& tx, const requestor& who, const accept_files& b) {
                        : with_accepted_files(std::get<volume>(*old), std::get<volume>(b.value));
   if (auto may = check_accepted(tx, who, *old, next); !may) return refuse(may.error());
   if (before) record_volume_owners(tx, before, std::get<instance>(next), device_source::stored);
+  // If the former owner's missing files return, they are kept as after a failover.
+  if (auto* i = std::get_if<instance>(&next);
+      i && i->owner != before->owner && has_lost_files(tx, *old)) {
+    i->lost.push_back(before->generation);
+    if (i->lost.size() > log_rules::lost_kept) i->lost.erase(i->lost.begin());
+  }
   tx.put(next);
   after_network_change(tx, nullptr, next);
   replace_snapshots(tx, next, b.kept);

@@ -14,6 +14,7 @@
 #include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/move_state.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/relations/identities.hpp"
 #include "storage/instances/position_files.hpp"
 #include "storage/instances/sync_history_files.hpp"
@@ -184,6 +185,12 @@ status accept_instance(const context& ctx, const caller& by, const row_key& key,
                   "Failed to restore the identity of " + place);
   ctx.drivers().processes->forget(key.id);
   MUSTER_TRY(done);
+  if (held->owner != next.owner && found.who.generation < held->generation)
+    MUSTER_TRY(ctx.submit(
+        by, raise_warning{warning_type::rolled_back, next.owner, key,
+                          "The instance has continued from the files that it had on this member "
+                          "before a move or failover, so its later writes are missing",
+                          severity::high, true}));
   return replicas == replica_rank::outranked ? instances::forget_sync_history(place) : ok();
 }
 

@@ -90,9 +90,7 @@ status align_position(const state_view& s, const std::optional<volume>& old, con
     return instances::forget_position(directory);
   const auto recorded = last_position_of(s, old->head.id).position;
   auto files = instances::load_position(directory).value_or(instances::stored_position{});
-  // A volume that is synced with its instance is compared together with that instance.
-  if (files.of == old->head.id && files.current < recorded && !instance_with_only_copy(s, *old))
-    return ok();
+  if (files.of == old->head.id && files.current < recorded) return ok();
   files.of = old->head.id;
   files.current = files.confirmed = recorded;
   return instances::store_position(directory, files);

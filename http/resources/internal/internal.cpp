@@ -4,7 +4,6 @@
 #include "actors/node/node.hpp"
 #include "actors/node/removal/former_members.hpp"
 #include "actors/node/stores/damage_tracker.hpp"
-#include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/members/evacuation.hpp"
 #include "http/resources/cluster/join_admission.hpp"
 #include "http/resources/internal/tasks.hpp"
@@ -12,7 +11,6 @@
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/problems/warning_types.hpp"
 #include "schemas/texts/version.hpp"
 #include "storage/threads/waits.hpp"
 
@@ -206,10 +204,9 @@ response answer_knock(api& a, const request& r) {
   const auto who = a.server().find_trusted(r.peer.fingerprint);
   const auto standing =
       a.server().local_view()->row<member_standing>({}, {who ? who->member.value : 0});
-  const bool is_ahead =
-      who && who->member &&
-      state::is_raised(*a.server().local_view(), warning_type::records_set_back, who->member, {});
-  if ((standing && standing->is_left_out) || is_ahead)
+  const bool is_excluded =
+      who && who->member && r.header(node::elsewhere_header) == node::excluded_asker;
+  if ((standing && standing->is_left_out) || is_excluded)
     if (auto answer = a.answer_former_member(r, who->member)) return *std::move(answer);
   if (!r.header(node::elsewhere_header).empty()) return empty_sync();  // both are former members
   if (auto refusal = refusal_of_claim(a, r)) return *std::move(refusal);

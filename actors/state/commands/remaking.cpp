@@ -145,7 +145,7 @@ outcome replace_lost_volume(transaction& tx, const requestor& who, const volume&
                             const remake_object& b) {
   if (lost.head.modified != b.expected)
     return refuse(errc::changed, "the storage volume was changed in the meantime; try again");
-  auto replicas = replicas_of(tx, lost);
+  auto replicas = tx.all<volume_replica>(project_id{lost.head.id.value});
   auto position = tx.row<file_position>({}, lost.head.id);
   erase_dependents(tx, lost);
   tx.erase(key_of(lost));

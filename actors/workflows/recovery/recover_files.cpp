@@ -19,6 +19,7 @@
 #include "schemas/move_state.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
+#include "schemas/row_scopes.hpp"
 #include "schemas/volume_replicas.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/position_files.hpp"
@@ -86,7 +87,7 @@ bool is_record_of(const state_view& s, const volume& old, const volume& recovere
 status align_position(const state_view& s, const std::optional<volume>& old, const volume& next,
                       const std::string& directory) {
   const auto is_elsewhere = [&](const volume_replica& one) { return one.on() != next.owner; };
-  if (!old || std::ranges::none_of(replicas_of(s, *old), is_elsewhere))
+  if (!old || std::ranges::none_of(s.all<volume_replica>(within(*old)), is_elsewhere))
     return instances::forget_position(directory);
   const auto recorded = last_position_of(s, old->head.id).position;
   auto files = instances::load_position(directory).value_or(instances::stored_position{});

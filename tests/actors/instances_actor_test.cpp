@@ -234,7 +234,12 @@ BOOST_AUTO_TEST_CASE(record_file_follows_a_renamed_snapshot_before_the_next_full
   const auto directory = container_directory(k.data_dir, i.head.id);
   std::filesystem::create_directories(directory);
   BOOST_REQUIRE(store_container_identity(directory, {"u", i.uuid, i.generation, layout::copy}));
-  instance_snapshot one{.head{.project = within(i)}, .home = i.head.project, .name = "before", .uuid = "s1", .was = i};
+  instance_snapshot one;
+  one.head.project = within(i);
+  one.home = i.head.project;
+  one.name = "before";
+  one.uuid = "s1";
+  one.was = i;
   const auto made = k.w.apply(create_object{one});
   BOOST_REQUIRE(made.done);
   k.pass(3s);

@@ -62,7 +62,8 @@ class OnBtrfs(WithApplications):
             before = self.bytes_sent_by_n3()
             self.incus("profile", "set", "db", f"environment.UPDATE={update}", f"application.image=journal{2 - update % 2}")
             wait_for(lambda: self.current("db") not in names, 120, 0.5)
-            self.assertTrue(self.verdict(self.current("db"))["possible"])
+            verdict = self.verdict(self.current("db"))
+            self.assertTrue(verdict["possible"], verdict)
             self.sync(self.current("db"))
             sent = self.bytes_sent_by_n3() - before
             print(f"update {update + 1} on {self.driver}: {sent >> 10} KiB sent for a volume of {VOLUME_MIB} MiB")

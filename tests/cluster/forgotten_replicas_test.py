@@ -177,6 +177,18 @@ class ForgottenReplicas(ForgottenTest):
         self.recover_files(self.owner)
         self.assertEqual(self.text_of("db"), later)
 
+    def test_files_from_before_an_undelete_do_not_replace_a_record_whose_files_are_missing(self):
+        self.launch("db", self.owner)
+        put_back = self.copy_disks(self.owner, self.disk_of(self.owner))
+        self.incus("delete", "--force", "db")
+        wait_for(lambda: self.asked.muster("undelete", "db").returncode == 0, DEADLINE_S, 0.5)
+        self.act("db", "start")
+        self.wait_until_idle(self.owner)
+        put_back()
+        self.owner.power_on()
+        self.wait_problem("files_missing")
+        self.assertIn("older than the missing files", self.error_of("POST", "/internal/recover/import", {"pools": [{"name": "data"}]}))
+
     def test_missing_files_that_return_are_kept_after_older_files_were_recovered_elsewhere(self):
         older = self.launch("db", self.holder)
         put_back = self.copy_servers({server: [self.disk_of(server)] for server in self.cluster.members})

@@ -205,9 +205,14 @@ status check_has_no_files(const context& ctx, const instance& old, const lost_on
       ctx.online().contains(old.owner))
     return fail(errc::busy,
                 "the instance is being moved to another member, as \"" + old.name + "\"");
-  if (old.status == instance_status::error || old.status == instance_status::creating ||
-      has_lost_files(*ctx.server().local_view(), old))
-    return ok();
+  if (old.status == instance_status::error || old.status == instance_status::creating) return ok();
+  if (has_lost_files(*ctx.server().local_view(), old)) {
+    // Missing files may return. Only the files of a later undelete, with a higher id, outrank them.
+    if (head_of(lost.was.row).id > old.head.id) return ok();
+    return fail(errc::conflict, "these files are older than the missing files of \"" + old.name +
+                                    "\". To give up the missing files, delete that instance and "
+                                    "try again");
+  }
   return fail(errc::conflict, "the instance exists as \"" + old.name +
                                   "\", with files of its own. Copy what you need from " +
                                   lost.folder);

@@ -147,7 +147,7 @@ private:
   bool is_condemned_ = false;             ///< as the node was told
   bool is_repairing_ = false;             ///< as the node was told
   std::optional<command> repair_notice_;  ///< of the current repair, once it was submitted
-  bool has_lost_entries_ = false;         ///< this member or the leader; no message is processed
+  bool has_lost_entries_ = false;         ///< in this log or the leader's; messages are dropped
   raft_term logged_term_;                 ///< the last one with a known leader
   append_pace pace_;
   bool is_group_timed_ = false;

@@ -9,15 +9,15 @@ namespace muster::replicas {
 /// Records in `recovered` which syncs its files in `directory` contain, before the instance gets
 /// another id than `former`. A replica under the former id can then be recognized as obsolete.
 void note_former_syncs(instance& recovered, object_id former, const std::string& directory);
-/// Returns whether the records know this very copy of a kept volume. Any other copy may be newer
-/// than its owner's files.
+/// Returns whether the volume's replica record has the time of this copy. A copy with another time
+/// may be newer than the owner's files.
 bool is_recorded_volume_replica(const state_view& s, member_id self,
                                 const instances::stored_replica& kept);
 /// Returns whether the instance has got a new id since the sync, with files and volumes that
 /// contain that sync.
 bool is_contained_in_recovered_instance(const state_view& s,
                                         const instances::stored_replica& replica);
-/// Makes the replica one of this member's own, with the volumes that its instance has attached.
+/// Notes that this member has accepted the replica and the attached volumes of its instance.
 status claim_replica(const context& ctx, const instances::stored_replica& replica);
 /// Takes over the replicas from before this server joined again, as far as the records expect them
 /// on this member, or their instance's owner does not need them. The others stay untouched, and

@@ -16,7 +16,7 @@ status set_volume_aside(const std::string& store, const instances::sync_manifest
 /// files and in the cluster. Must precede the update of the replica's own records.
 void record_kept_volumes(const context& ctx, const std::string& store,
                          const instances::sync_manifest& before);
-/// Makes a kept replica a further volume, and leaves the volume that it was synced from alone.
+/// Creates a new volume from a kept replica. The original volume is not changed.
 /// @param v the new volume's record, whose snapshots are among the replica's records
 status recover_as_new_volume(const context& ctx, const caller& by,
                              const instances::stored_replica& kept, volume v);

@@ -13,7 +13,7 @@ class node;
 
 /// The header with which a former member asks for `instances_elsewhere`, and the answer's header.
 constexpr const char* elsewhere_header = "x-muster-elsewhere";
-/// That header's value if the sender is excluded, which the cluster's records need not show.
+/// The value of `elsewhere_header` in the request of an excluded server.
 constexpr const char* excluded_asker = "excluded";
 
 // --- the cluster's side

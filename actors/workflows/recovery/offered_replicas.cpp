@@ -214,8 +214,8 @@ status recover_beside_original(const context& ctx, const caller& by, const store
   return replicas::recover_as_new_volume(ctx, by, kept, std::move(v));
 }
 
-/// Deals with the disks of an instance without a record whose volumes are not in its replica. The
-/// disk is detached if a volume has that name, and otherwise gets the record of a lost volume.
+/// Handles each disk whose volume is not in the replica, if the instance has no record. Detaches
+/// the disk if a volume of that name exists, and otherwise records the volume as lost.
 status settle_other_disks(const context& ctx, const caller& by, adopt_replica& command) {
   const auto s = ctx.server().local_view();
   auto* i = std::get_if<instance>(&command.value);

@@ -1,6 +1,7 @@
 """Tests what the update and the expiry of an image leave to its aliases and instances."""
 import os
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from image_builder import BINARY, Streams, damage, failure_of, has_intact_file, unified
 from loopback import Cluster, wait_for
@@ -16,7 +17,8 @@ class ImageUpdates(unittest.TestCase):
         cls.addClassCleanup(cls.streams.close)
         cls.cluster.env = {"SSL_CERT_FILE": cls.streams.certificate, "MUSTER_TEST_DAY_MS": "1000"}
         cls.cluster.add("n1")
-        cls.cluster[0].unix().done("PATCH", "/1.0", {"config": {"images.remote_cache_expiry": "0"}})
+        # Without periodic updates, only `update` and a refresh move an alias.
+        cls.cluster[0].unix().done("PATCH", "/1.0", {"config": {"images.remote_cache_expiry": "0", "images.auto_update_interval": "0"}})
 
     @property
     def api(self):
@@ -60,6 +62,16 @@ class ImageUpdates(unittest.TestCase):
             self.update()
             self.assertEqual(self.targets("latest", "trial"), [newest, second])
         self.assertFalse(self.api.get(f"/1.0/images/{second}").metadata["auto_update"])
+
+    def test_concurrent_copies_of_a_new_image_all_succeed(self):
+        image = self.streams.offer("wanted", content=unified(os.urandom(4 << 20)))
+        aliases = [f"wanted-{number}" for number in range(6)]
+        source = self.streams.source("wanted")
+        with ThreadPoolExecutor(len(aliases)) as pool:
+            failures = pool.map(lambda alias: failure_of(self.api, "POST", "/1.0/images", {"source": source, "aliases": [{"name": alias}]}), aliases)
+        self.assertEqual(list(failures), [""] * len(aliases))
+        self.assertEqual(self.targets(*aliases), [image] * len(aliases))
+        self.assertTrue(has_intact_file(self.cluster[0], image))
 
     def test_refresh_moves_all_aliases_of_the_image(self):
         self.streams.offer("both")

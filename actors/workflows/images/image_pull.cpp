@@ -52,19 +52,16 @@ bool needs_second_source(const state_view& s, const image_request& w, const imag
          (w.auto_update || (there.auto_update && may_set_origin(w, there)));
 }
 
-/// Applies the request to an image that exists already. The image now counts as explicitly
-/// requested, so it stays when no instance uses it.
-status update_existing_image(const context& ctx, const caller& by, image there,
-                             const image_request& w, node::operations::handle& h) {
-  const auto before = there;
-  const auto s = ctx.server().local_view();
+/// Applies the request to the record of an image that exists already. The image now counts as
+/// explicitly requested, so it stays when no instance uses it.
+void apply_request(const state_view& s, const image_request& w, image& there) {
   // The client adds its aliases afterwards, so the request's source becomes the image's own.
-  if (needs_second_source(*s, w, there)) {
-    if (const auto own = own_settings_of(*s, there); own.auto_update || !own.aliases.empty())
+  if (needs_second_source(s, w, there)) {
+    if (const auto own = own_settings_of(s, there); own.auto_update || !own.aliases.empty())
       add_follower(there, own);
     there = with_settings(there, {w.origin, w.is_trusted, w.auto_update});
   } else if (may_set_origin(w, there)) {
-    record_origin(*s, w, there);
+    record_origin(s, w, there);
   }
   there.is_public = there.is_public || w.is_public;
   there.auto_update = (there.auto_update && !there.cached) || w.auto_update;
@@ -72,7 +69,12 @@ status update_existing_image(const context& ctx, const caller& by, image there,
   for (const auto& [key, value] : w.properties) there.properties[key] = value;
   drop_empty(there.properties);
   if (w.expires_ms != 0) there.expires_ms = w.expires_ms;
-  if (there != before) MUSTER_TRY(ctx.submit(by, replace_object{there, before.head.modified}));
+}
+
+status update_existing_image(const context& ctx, const caller& by, const image& there,
+                             const image_request& w, node::operations::handle& h) {
+  MUSTER_TRY(change_image(ctx, by, there,
+                          [&](image& i) { apply_request(*ctx.server().local_view(), w, i); }));
   json_writer to;
   h.set_metadata(to.begin_object().field("fingerprint", w.fingerprint).end_object().take());
   return add_aliases(ctx, by, w, there.head.id);
@@ -168,14 +170,25 @@ status copy_image(const context& ctx, const caller& by, const remote_image& from
   const auto find = [&] {
     return find_listed_image(*ctx.server().local_view(), w.project, w.fingerprint);
   };
-  if (find()) {
+  auto is_new = false;
+  if (!find()) {
+    auto without_aliases = w;
+    without_aliases.aliases.clear();
+    auto added = download_new_image(ctx, by, from, without_aliases, h);
+    // A concurrent request or an automatic update may have added the image first.
+    if (!added && !find()) return added;
+    is_new = added.ok();
+  }
+  if (!is_new) {
     if (!ctx.images().is_whole_somewhere(w.fingerprint))
       MUSTER_TRY(download_image_file(ctx, from, w.project, h));
     await_copies(ctx, w.fingerprint, [](const string_map&) {});
   }
   const auto there = find();
-  return there ? update_existing_image(ctx, by, *there, w, h)
-               : download_new_image(ctx, by, from, w, h);
+  if (!there)
+    return fail(errc::unavailable, "the image was deleted while it was being copied; try again");
+  return is_new ? add_aliases(ctx, by, w, there->head.id)
+                : update_existing_image(ctx, by, *there, w, h);
 }
 
 }  // namespace muster::workflows

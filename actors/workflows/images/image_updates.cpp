@@ -45,23 +45,6 @@ status move_aliases(const context& ctx, const caller& by, const image& from,
 
 constexpr int image_change_attempts_max = 10;
 
-/// Applies `change` to the image's current record, unless the image was deleted. Members change the
-/// record too when they get their copies, so a conflict is retried.
-status change_image(const context& ctx, const caller& by, const image& of,
-                    const std::function<void(image&)>& change) {
-  for (int attempt = 1;; ++attempt) {
-    const auto before = ctx.server().local_view()->row<image>(of.head.project, of.head.id);
-    if (!before) return ok();
-    auto next = *before;
-    change(next);
-    if (next == *before) return ok();
-    const auto done = ctx.submit(by, replace_object{std::move(next), before->head.modified});
-    if (done) return ok();
-    if (done.error().code != errc::changed || attempt == image_change_attempts_max)
-      return done.error();
-  }
-}
-
 /// Gives the newer version `next` the settings of `old`, and the aliases with these ids.
 status pass_on_aliases(const context& ctx, const caller& by, const image& old,
                        const std::vector<std::uint64_t>& aliases, const image& next) {
@@ -209,6 +192,21 @@ struct image_refresh {
 };
 
 }  // namespace
+
+status change_image(const context& ctx, const caller& by, const image& of,
+                    const std::function<void(image&)>& change) {
+  for (int attempt = 1;; ++attempt) {
+    const auto before = ctx.server().local_view()->row<image>(of.head.project, of.head.id);
+    if (!before) return ok();
+    auto next = *before;
+    change(next);
+    if (next == *before) return ok();
+    const auto done = ctx.submit(by, replace_object{std::move(next), before->head.modified});
+    if (done) return ok();
+    if (done.error().code != errc::changed || attempt == image_change_attempts_max)
+      return done.error();
+  }
+}
 
 result<bool> delete_image_if(
     const context& ctx, const caller& by, const image& of,

@@ -27,6 +27,10 @@ bool is_unused(const state_view& s, const image& i, std::uint64_t now_ms);
 /// @errors errc::not_found if the source is unknown; errc::unavailable
 result<bool> refresh_image(const context& ctx, const caller& by, const image& old,
                            node::operations::handle& h, bool is_automatic = false);
+/// Applies `change` to the image's current record, unless the image was deleted. Members change the
+/// record too when they get their copies, so a conflict is retried.
+status change_image(const context& ctx, const caller& by, const image& of,
+                    const std::function<void(image&)>& change);
 /// Deletes the image if `is_unwanted` holds for its record, and checks again if the record changes
 /// meanwhile. Returns whether the image is gone.
 result<bool> delete_image_if(

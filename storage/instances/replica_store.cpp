@@ -151,8 +151,10 @@ status disclaim_store(const std::string& store) {
 status empty_replicas(const std::string& data_dir, const std::string& directory) {
   std::error_code failed;
   std::vector<std::string> own;
+  const auto self = storage::load_identity(data_dir + paths::identity);
   for (const auto& entry : std::filesystem::directory_iterator(directory, failed)) {
-    if (!is_own_store(data_dir, entry.path()))
+    if (!is_own_store(data_dir, entry.path()) &&
+        !(self && is_store_without_replica(entry.path(), self->cluster_uuid)))
       return fail(errc::refused, entry.path().string() + " is a replica that may still be needed");
     own.push_back(entry.path());
   }

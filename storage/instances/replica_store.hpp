@@ -58,7 +58,8 @@ void prune_unused_claims(const std::string& data_dir);
 bool is_store_without_replica(const std::string& store, const std::string& cluster);
 /// Makes `is_own_store` false, so that the replica is never deleted automatically.
 status disclaim_store(const std::string& store);
-/// Permanently deletes the replica stores in `directory` that this server has created.
+/// Permanently deletes the replica stores in `directory` that this server has created, and those
+/// for which `is_store_without_replica` holds.
 /// @errors errc::refused: the directory contains other stores
 status empty_replicas(const std::string& data_dir, const std::string& directory);
 /// Reads and parses the manifest file `name` of a replica store.

@@ -73,7 +73,11 @@ std::vector<unnoted> unnoted_files(const images_settings& with) {
 /// Verifies a file that no record lists on this member, and records the file if it is intact.
 void adopt_file(const images_settings& with, const std::string& fingerprint) {
   const auto is_intact = with.files->verify(fingerprint);
-  if (!is_intact || !*is_intact || !with.files->fetch_file(fingerprint, {})) return;
+  warn_on_error(is_intact, "Failed to verify the file of image " + fingerprint);
+  if (!is_intact || !*is_intact) return;
+  const auto recorded = with.files->fetch_file(fingerprint, {});
+  warn_on_error(recorded, "Failed to record the file of image " + fingerprint);
+  if (!recorded) return;
   // The file no longer predates the lineage, so it can be trimmed like any other copy.
   std::error_code adopted_again;
   std::filesystem::last_write_time(storage::image_path(with.data_dir, fingerprint),

@@ -159,8 +159,8 @@ void pass_records_to_kept_volumes(const std::string& store,
   for (const auto& v : before.volumes)
     if (const auto kept = instances::kept_volume_store(store, v.id, before);
         ::access(kept.c_str(), F_OK) == 0)
-      ignore_error(instances::copy_volume_records(store, {v.id}, kept),
-                   "the maintenance stores the records of a volume that still exists");
+      warn_on_error(instances::copy_volume_records(store, {v.id}, kept),
+                    "Failed to store the records of the volume replica in " + kept);
 }
 
 }  // namespace

@@ -185,13 +185,14 @@ status accept_instance(const context& ctx, const caller& by, const row_key& key,
                   "Failed to restore the identity of " + place);
   ctx.drivers().processes->forget(key.id);
   MUSTER_TRY(done);
-  if (held->owner != next.owner && found.who.generation < held->generation)
-    MUSTER_TRY(ctx.submit(
-        by, raise_warning{warning_type::rolled_back, next.owner, key,
-                          "The instance has continued from the files that it had on this member "
-                          "before a move or failover, so its later writes are missing",
-                          severity::high, true}));
-  return replicas == replica_rank::outranked ? instances::forget_sync_history(place) : ok();
+  if (replicas == replica_rank::outranked) MUSTER_TRY(instances::forget_sync_history(place));
+  if (held->owner == next.owner || found.who.generation >= held->generation) return ok();
+  const std::string loss =
+      "The instance has continued from the files that it had on this member before a move or "
+      "failover, so its later writes are missing";
+  const auto raised = ctx.submit(
+      by, raise_warning{warning_type::rolled_back, next.owner, key, loss, severity::high, true});
+  return raised ? ok() : status(raised.error()).context(loss + ". Failed to record that warning");
 }
 
 /// Returns the newest files that this member has for one of its own objects.

@@ -34,6 +34,7 @@ status carry_out_or_fail(const instances_settings& with, const order& what) try 
   auto how = carry_out(with, what);
   if (how) write_record_after(with, what);
   if (how) advance_positions_after(with, what);
+  if (!how) note_missing_files_after(with, what);
   return how;
 } catch (const std::exception& e) {
   return fail(errc::refused, std::string("Internal error: ") + e.what());

@@ -93,6 +93,10 @@ bool exists_on_disk(const std::string& path) { return ::access(path.c_str(), F_O
 
 }  // namespace
 
+std::string describe_missing(const std::string& path) {
+  return "The storage pool is available, but does not have " + path;
+}
+
 std::string directory_of(const state_view& s, const object& row, const std::string& data_dir) {
   const auto* v = std::get_if<volume>(&row);
   return v ? paths::volume(data_dir, state::pool_name(s, *v), v->uuid)
@@ -123,8 +127,7 @@ file_comparison compare_files(const state_view& s, const object& row, const std:
   const auto directory = directory_of(s, row, data_dir);
   const auto recorded = position_of(s, row);
   const auto missing = [&](const std::string& path) {
-    return file_comparison{file_fault::missing, false, false,
-                           "The storage pool is available, but does not have " + path};
+    return file_comparison{file_fault::missing, false, false, describe_missing(path)};
   };
   const auto* i = std::get_if<instance>(&row);
   const auto who = load_container_identity(directory);

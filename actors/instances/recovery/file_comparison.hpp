@@ -20,6 +20,8 @@ struct file_comparison {
   bool is_ahead = false;
   std::string message{};  ///< names both states, if there is a fault or the files are ahead
 };
+/// Returns the message for files that should be at `path`.
+std::string describe_missing(const std::string& path);
 /// The result can be wrong if the view is outdated, or while an operation changes the files.
 file_comparison compare_files(const state_view& s, const object& row, const std::string& data_dir);
 /// Returns whether `directory` is at the recorded position, so that the record describes its files.

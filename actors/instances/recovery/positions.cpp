@@ -220,6 +220,21 @@ status check_files_before(const instances_settings& with, const order& what, con
   return ok();
 }
 
+void note_missing_files_after(const instances_settings& with, const order& failed) {
+  if (!std::holds_alternative<orders::start>(failed.what)) return;
+  const auto access = position_access_of(with);
+  const auto now = compare_now(access, failed.key);
+  if (!now || position_of(*now->me.view, now->row)) return;
+  const auto directory = container_directory(with.data_dir, failed.key.id);
+  const auto who = load_container_identity(directory);
+  if (who || who.error().code != errc::not_found) return;
+  warn_on_error(access.write(record_position{.key = failed.key,
+                                             .lineage = lineage_of(now->row),
+                                             .fault = file_fault::missing,
+                                             .message = describe_missing(directory)}),
+                "Failed to record that " + directory + " is missing");
+}
+
 void advance_positions_after(const instances_settings& with, const order& what) {
   const auto directory = container_directory(with.data_dir, what.key.id);
   if (std::holds_alternative<orders::remove>(what.what)) started_instances().erase(directory);

@@ -34,6 +34,9 @@ status check_in_position(const position_access& with, const row_key& of);
 /// Runs before an operation in an instance's queue. Fails if the operation would use or replace
 /// files that are held.
 status check_files_before(const instances_settings& with, const order& what, const instance& row);
+/// Holds an instance whose start has failed because its files are missing. The comparison before
+/// the start cannot tell that without a recorded position, as just after a launch or a move.
+void note_missing_files_after(const instances_settings& with, const order& failed);
 /// Advances the positions after an operation that has changed the instance's files or state.
 void advance_positions_after(const instances_settings& with, const order& what);
 

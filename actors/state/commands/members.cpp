@@ -84,6 +84,13 @@ void inherit_settings(const state_view& s, member_id old, member& successor) {
   successor.roles = gone->roles;
 }
 
+/// The position stays, so that a recovery can tell whether the files that it finds are older.
+void erase_dependents_but_position(transaction& tx, const object& row) {
+  const auto stored = tx.row<file_position>({}, head_of(row).id);
+  erase_dependents(tx, row);
+  if (stored) tx.put(file_position{.head = stored->head, .position = stored->position});
+}
+
 /// Keeps the record of a volume, for `incus admin recover` or as evidence of the loss.
 void keep_lost_volume(transaction& tx, volume v, const member& successor) {
   v.owner = successor.id();
@@ -115,7 +122,7 @@ void take_the_place_of(transaction& tx, member_id old, const member& successor) 
   if (keeps_records) pass_replicas_on(tx, old, fresh);
   for (auto i : tx.referring<instance>(lost)) {
     const auto pending = tx.row<pending_failover>({}, i.head.id);
-    erase_dependents(tx, i);  // their files are lost, too
+    erase_dependents_but_position(tx, i);  // their files are lost, too
     if (pending) tx.put(*pending);
     i.tree.clear();
     i.carried = 0;
@@ -129,7 +136,7 @@ void take_the_place_of(transaction& tx, member_id old, const member& successor) 
     tx.put(i);
   }
   for (const auto& v : tx.referring<volume>(lost)) {
-    erase_dependents(tx, v);
+    erase_dependents_but_position(tx, v);
     if (keeps_records)
       keep_lost_volume(tx, v, successor);
     else

@@ -139,7 +139,13 @@ status accept_volume(const context& ctx, const caller& by, const state_view& s, 
                              surviving_snapshots<volume_snapshot>(s, held, found)};
   MUSTER_TRY(try_accepting(ctx, by, command));
   // The upkeep claims the directories. Before their record exists, a cleanup would discard them.
-  return commit_accepted(ctx, by, command, found.folder, position_in(found));
+  const auto position = position_in(found);
+  if (!has_lost_files(s, held) || position.of != held.head.id ||
+      position.current >= last_position_of(s, held.head.id).position)
+    return commit_accepted(ctx, by, command, found.folder, position);
+  // Older files that stand in for missing files keep their position, so the volume is held.
+  MUSTER_TRY(ctx.submit(by, command));
+  return ok();
 }
 
 /// Makes the found directory the instance's directory, in place of outdated or missing files.
@@ -186,7 +192,8 @@ status accept_instance(const context& ctx, const caller& by, const row_key& key,
   ctx.drivers().processes->forget(key.id);
   MUSTER_TRY(done);
   if (replicas == replica_rank::outranked) MUSTER_TRY(instances::forget_sync_history(place));
-  if (held->owner == next.owner || found.who.generation >= held->generation) return ok();
+  const bool replaces_other_files = held->owner != next.owner || has_lost_files(*s, *held);
+  if (!replaces_other_files || found.who.generation >= held->generation) return ok();
   const std::string loss =
       "The instance has continued from the files that it had on this member before a move or "
       "failover, so its later writes are missing";

@@ -5,6 +5,7 @@
 #include "actors/replicas/inherited_replicas.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/volume_owners.hpp"
+#include "actors/state/volumes.hpp"
 #include "actors/workflows/recovery/accepted_files.hpp"
 #include "actors/workflows/recovery/missing_volumes.hpp"
 #include "actors/workflows/revisions/revisions.hpp"
@@ -12,11 +13,13 @@
 #include "schemas/application_replicas.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
+#include "schemas/basic/quotes.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/features.hpp"
 #include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/move_state.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "schemas/row_scopes.hpp"
@@ -73,26 +76,65 @@ void add_backups(const context& ctx, const lost_one& lost, project_id home,
   }
 }
 
-/// Returns whether `old` is a record without files that the recovered volume replaces.
-bool is_record_of(const state_view& s, const volume& old, const volume& recovered) {
-  const bool waits_with_instance =
-      supports(s, feature::surviving_disks) && instance_with_only_copy(s, old);
-  if (old.uuid == recovered.uuid && (awaits_promotion(s, old) || waits_with_instance)) return true;
-  return has_lost_files(s, old) && old.owner == recovered.owner &&
-         (old.uuid == recovered.uuid || (old.pool == recovered.pool && old.name == recovered.name));
+/// Returns whether the files lack changes that the record `old`, which they are to replace, has
+/// seen. A lower id dates from before an undelete or a recovery, or belongs to an earlier object of
+/// that name.
+bool are_behind(const state_view& s, const object& old, const lost_one& lost) {
+  const auto id = head_of(old).id;
+  const auto recorded = last_position_of(s, id).position;
+  if (head_of(lost.was.row).id != id) return head_of(lost.was.row).id < id && recorded != 0;
+  const auto files = instances::load_position(lost.folder);
+  return files && files->of == id && files->current < recorded;
+}
+
+/// Returns the error for files with a lower id than the record `old`. Positions and syncs are
+/// counted for each id, so nothing would keep these files from overwriting the record's replicas.
+failure refuse_former_id(const object& old, const std::string& replica_name) {
+  const std::string kind = table_of(old) == table::instance ? "instance" : "storage volume";
+  return fail(errc::conflict,
+              "these files are older than the missing files of " + in_quotes(name_of(old)) + ". " +
+                  (replica_name.empty() ? "To give up the missing files"
+                                        : "Continue with \"muster replica promote " + replica_name +
+                                              "\". To give up the replica instead") +
+                  ", delete that " + kind + " and try again");
+}
+
+status warn_of_older_files(const context& ctx, const caller& by, const row_key& recovered) {
+  const std::string loss =
+      "The recovered files are older than the record that they have replaced, so later writes are "
+      "missing";
+  const auto raised = ctx.submit(by, raise_warning{warning_type::rolled_back, ctx.server().self(),
+                                                   recovered, loss, severity::high, true});
+  return raised ? ok() : status(raised.error()).context(loss + ". Failed to record that warning");
+}
+
+/// Returns the record without files that the recovered volume replaces. A record of the same
+/// volume goes before a record of the same name.
+std::optional<volume> record_without_files(const state_view& s, const volume& recovered) {
+  std::optional<volume> namesake;
+  for (const auto& old : s.all<volume>(recovered.head.project)) {
+    const bool is_lost_here = has_lost_files(s, old) && old.owner == recovered.owner;
+    if (old.uuid == recovered.uuid &&
+        (is_lost_here || awaits_promotion(s, old) ||
+         (supports(s, feature::surviving_disks) && instance_with_only_copy(s, old))))
+      return old;
+    if (is_lost_here && old.pool == recovered.pool && old.name == recovered.name) namesake = old;
+  }
+  return namesake;
+}
+
+bool has_replica_elsewhere(const state_view& s, const volume& v, member_id self) {
+  return std::ranges::any_of(s.all<volume_replica>(within(v)),
+                             [&](const volume_replica& one) { return one.on() != self; });
 }
 
 /// Prepares the position of a volume's files for the record that replaces `old`. Older files stay
 /// behind the recorded position, so the volume is held and does not displace its replica.
-status align_position(const state_view& s, const std::optional<volume>& old, const volume& next,
-                      const std::string& directory) {
-  const auto is_elsewhere = [&](const volume_replica& one) { return one.on() != next.owner; };
-  if (!old || std::ranges::none_of(s.all<volume_replica>(within(*old)), is_elsewhere))
-    return instances::forget_position(directory);
-  const auto recorded = last_position_of(s, old->head.id).position;
+status align_position(const state_view& s, const volume& old, const std::string& directory) {
+  const auto recorded = last_position_of(s, old.head.id).position;
   auto files = instances::load_position(directory).value_or(instances::stored_position{});
-  if (files.of == old->head.id && files.current < recorded) return ok();
-  files.of = old->head.id;
+  if (files.of == old.head.id && files.current < recorded) return ok();
+  files.of = old.head.id;
   files.current = files.confirmed = recorded;
   return instances::store_position(directory, files);
 }
@@ -104,16 +146,20 @@ status recover_volume(const context& ctx, const caller& by, const state_view& s,
   v.head.project = home;
   v.owner = ctx.server().self();
   v.pool = s.by_name<storage_pool>({}, lost.pool)->head.id;
+  const auto replaced = record_without_files(s, v);
+  const bool has_replica = replaced && has_replica_elsewhere(s, *replaced, v.owner);
+  if (has_replica && head_of(lost.was.row).id < replaced->head.id)
+    return refuse_former_id(*replaced, state::pool_name(s, *replaced) + "/" + replaced->name);
+  const bool is_older = replaced && are_behind(s, *replaced, lost);
+  if (is_older) v.name = replaced->name;
   const auto kept = recreated_snapshots<volume_snapshot>(lost, home);
   remake_object command{{table::volume, home, {}}, {}, v, true, kept};
-  std::optional<volume> replaced;
-  for (const auto& old : s.all<volume>(home))
-    if (is_record_of(s, old, v)) replaced = old;
   if (replaced) {
     command.replaces = key_of(*replaced);
     command.expected = replaced->head.modified;
   }
-  MUSTER_TRY(align_position(s, replaced, v, lost.folder));
+  MUSTER_TRY(has_replica ? align_position(s, *replaced, lost.folder)
+                         : instances::forget_position(lost.folder));
   const auto made = ctx.submit(by, std::move(command));
   MUSTER_TRY(made);
   std::vector<std::string> uuids{v.uuid};
@@ -123,7 +169,8 @@ status recover_volume(const context& ctx, const caller& by, const state_view& s,
   const auto now = ctx.server().local_view();
   if (const auto row = now->row<volume>(home, made->id))
     adopt_backups(ctx, *now, lost.who.cluster, std::get<volume>(lost.was.row), *row);
-  return ok();
+  return is_older && !has_replica ? warn_of_older_files(ctx, by, {table::volume, home, made->id})
+                                  : ok();
 }
 
 /// Copies into `recovered` the edits that were made while the instance waited for a replica to be
@@ -205,13 +252,13 @@ status check_has_no_files(const context& ctx, const instance& old, const lost_on
       ctx.online().contains(old.owner))
     return fail(errc::busy,
                 "the instance is being moved to another member, as \"" + old.name + "\"");
-  if (old.status == instance_status::error || old.status == instance_status::creating) return ok();
-  if (has_lost_files(*ctx.server().local_view(), old)) {
+  if (old.status == instance_status::creating) return ok();
+  if (const bool is_lost = old.status == instance_status::error;
+      is_lost || has_lost_files(*ctx.server().local_view(), old)) {
+    if (!old.holders.empty() && head_of(lost.was.row).id < old.head.id)
+      return refuse_former_id(old, old.name);
     // Missing files may return. Only the files of a later undelete, with a higher id, outrank them.
-    if (head_of(lost.was.row).id > old.head.id) return ok();
-    return fail(errc::conflict, "these files are older than the missing files of \"" + old.name +
-                                    "\". To give up the missing files, delete that instance and "
-                                    "try again");
+    return is_lost || head_of(lost.was.row).id > old.head.id ? ok() : refuse_former_id(old, {});
   }
   return fail(errc::conflict, "the instance exists as \"" + old.name +
                                   "\", with files of its own. Copy what you need from " +
@@ -244,6 +291,14 @@ void release_from_automation(const state_view& s, instance& i, bool had_record) 
   i.config.erase(destination_key);
 }
 
+/// Lets the recovered instance follow the generation of the record `continued`, if there is one.
+void set_generation(instance& recovered, const instance* continued) {
+  recovered.generation = continued ? continued->generation + 1 : 1;
+  recovered.carried = 0;
+  if (continued)
+    recovered.carried = continued->carried == 0 ? continued->generation : continued->carried;
+}
+
 status recover_instance(const context& ctx, const caller& by, const state_view& s,
                         const lost_one& lost, project_id home) {
   auto i = std::get<instance>(lost.was.row);
@@ -256,18 +311,16 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   i.head = head_of_copy(i);
   i.head.project = home;
   i.owner = ctx.server().self();
-  i.generation = 1;
-  i.carried = 0;
   // The record keeps the id and the history of an instance with replicas, so that they stay usable.
   const bool keeps_id = replaced.size() == 1 && !replaced.front().holders.empty() &&
                         supports(s, feature::lasting_replicas);
-  if (keeps_id) {
-    const auto& old = replaced.front();
-    i.generation = old.generation + 1;
-    i.carried = old.carried == 0 ? old.generation : old.carried;
-  } else if (supports(s, feature::surviving_disks)) {
+  set_generation(i, keeps_id ? &replaced.front() : nullptr);
+  if (!keeps_id && supports(s, feature::surviving_disks))
     replicas::note_former_syncs(i, before, lost.folder);
-  }
+  // A newer replica holds the instance, so only an instance without replicas needs a warning.
+  const bool is_older = !keeps_id && std::ranges::any_of(replaced, [&](const instance& old) {
+    return are_behind(s, old, lost);
+  });
   MUSTER_TRY(record_missing_volumes(ctx, by, i));
   release_other_volumes(ctx, s, lost, replaced, i);
   release_from_automation(s, i, !replaced.empty());
@@ -312,6 +365,7 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   // The record is committed, so mark the files as created by this server. From now on, the cleanup
   // may delete them once they have no record.
   MUSTER_TRY(instances::own(next));
+  if (is_older) MUSTER_TRY(warn_of_older_files(ctx, by, key_of(i)));
   return runs ? ctx.order(by, key_of(i), instances::orders::start{}) : ok();
 }
 

@@ -71,6 +71,33 @@ class OlderFiles(DisasterTest):
         self.wait_problem("files_missing")
         self.assert_refusal_leads_to_replica("data/logs", LOGS)
 
+    def test_later_volume_of_the_same_name_yields_to_the_replica(self):
+        self.launch("db", self.holder, volume="logs")
+        self.api.done("POST", f"/1.0/storage-pools/data/volumes/custom?target={self.owner.name}", {"name": "logs"})
+        put_back = self.copy_pool()
+        self.incus("storage", "volume", "delete", *LOGS, "--target", self.owner.name)
+        self.act("db", "stop")
+        self.incus("move", "db", "--target", self.owner.name)
+        self.incus("config", "set", "db", "cluster.replicas=1")
+        self.write_volume("logs")
+        self.sync("db")
+        self.delete_keeping_volume("db", self.holder)
+        put_back()
+        self.owner.power_on()
+        self.wait_problem("files_missing")
+        self.assert_refusal_leads_to_replica("data/logs", LOGS)
+
+    def test_older_instance_raises_a_warning_if_its_replica_is_not_newer(self):
+        self.launch("db", self.owner, {"cluster.replicas": "1", "cluster.replicas.interval": "1H"})
+        self.sync("db")
+        put_back = self.copy_pool()
+        self.api.done("POST", "/1.0/instances/db/snapshots", {"name": "later"})
+        self.wait_until_idle(self.owner)
+        put_back()
+        self.rejoin(self.owner)
+        self.recover_files(self.owner)
+        self.assertEqual([one["entity_url"] for one in self.problems("rolled_back")], ["/1.0/instances/db"])
+
     def test_renamed_volume_gets_its_own_record_instead_of_its_former_name(self):
         self.create_volume("logs", self.owner)
         first = self.texts[LOGS]

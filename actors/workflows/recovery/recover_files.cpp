@@ -76,33 +76,48 @@ void add_backups(const context& ctx, const lost_one& lost, project_id home,
   }
 }
 
-/// Returns whether the files lack changes that the record `old`, which they are to replace, has
-/// seen. A lower id dates from before an undelete or a recovery, or belongs to an earlier object of
-/// that name.
+/// Returns whether the files belong to another volume than the record `old`, with the same name.
+bool is_namesake(const object& old, const lost_one& lost) {
+  const auto* recorded = std::get_if<volume>(&old);
+  const auto* found = std::get_if<volume>(&lost.was.row);
+  return recorded && found && found->uuid != recorded->uuid &&
+         (found->head.id != recorded->head.id ||
+          found->head.created_ms != recorded->head.created_ms);
+}
+
+/// Returns whether the files cannot be compared with the record `old` or its replicas, because
+/// positions and syncs are counted for each id. A lower id is from before an undelete or a
+/// recovery.
+bool has_former_identity(const object& old, const lost_one& lost) {
+  return head_of(lost.was.row).id < head_of(old).id || is_namesake(old, lost);
+}
+
+/// Returns whether the files lack changes that the record `old` has seen.
 bool are_behind(const state_view& s, const object& old, const lost_one& lost) {
   const auto id = head_of(old).id;
   const auto recorded = last_position_of(s, id).position;
-  if (head_of(lost.was.row).id != id) return head_of(lost.was.row).id < id && recorded != 0;
+  if (has_former_identity(old, lost)) return recorded != 0;
   const auto files = instances::load_position(lost.folder);
   return files && files->of == id && files->current < recorded;
 }
 
-/// Returns the error for files with a lower id than the record `old`. Positions and syncs are
-/// counted for each id, so nothing would keep these files from overwriting the record's replicas.
-failure refuse_former_id(const object& old, const std::string& replica_name) {
+/// Returns the error for files that must not replace the record `old`.
+/// @param replica_name the name under which the record's replica is promoted; empty if it has none
+failure refuse_replacement(const object& old, const lost_one& lost,
+                           const std::string& replica_name) {
   const std::string kind = table_of(old) == table::instance ? "instance" : "storage volume";
-  return fail(errc::conflict,
-              "these files are older than the missing files of " + in_quotes(name_of(old)) + ". " +
-                  (replica_name.empty() ? "To give up the missing files"
-                                        : "Continue with \"muster replica promote " + replica_name +
-                                              "\". To give up the replica instead") +
-                  ", delete that " + kind + " and try again");
+  const char* why = is_namesake(old, lost) ? "these files belong to another volume than the record "
+                                           : "these files are older than the missing files of ";
+  const auto way_out = replica_name.empty()
+                           ? "To give up the missing files"
+                           : "Continue with \"muster replica promote " + replica_name +
+                                 "\". To give up the replica instead";
+  return fail(errc::conflict, why + in_quotes(name_of(old)) + ". " + way_out + ", delete that " +
+                                  kind + " and try again");
 }
 
 status warn_of_older_files(const context& ctx, const caller& by, const row_key& recovered) {
-  const std::string loss =
-      "The recovered files are older than the record that they have replaced, so later writes are "
-      "missing";
+  const std::string loss = "The recovered files lack writes of the files that they have replaced";
   const auto raised = ctx.submit(by, raise_warning{warning_type::rolled_back, ctx.server().self(),
                                                    recovered, loss, severity::high, true});
   return raised ? ok() : status(raised.error()).context(loss + ". Failed to record that warning");
@@ -148,8 +163,9 @@ status recover_volume(const context& ctx, const caller& by, const state_view& s,
   v.pool = s.by_name<storage_pool>({}, lost.pool)->head.id;
   const auto replaced = record_without_files(s, v);
   const bool has_replica = replaced && has_replica_elsewhere(s, *replaced, v.owner);
-  if (has_replica && head_of(lost.was.row).id < replaced->head.id)
-    return refuse_former_id(*replaced, state::pool_name(s, *replaced) + "/" + replaced->name);
+  if (has_replica && has_former_identity(*replaced, lost))
+    return refuse_replacement(*replaced, lost,
+                              state::pool_name(s, *replaced) + "/" + replaced->name);
   const bool is_older = replaced && are_behind(s, *replaced, lost);
   if (is_older) v.name = replaced->name;
   const auto kept = recreated_snapshots<volume_snapshot>(lost, home);
@@ -255,10 +271,11 @@ status check_has_no_files(const context& ctx, const instance& old, const lost_on
   if (old.status == instance_status::creating) return ok();
   if (const bool is_lost = old.status == instance_status::error;
       is_lost || has_lost_files(*ctx.server().local_view(), old)) {
-    if (!old.holders.empty() && head_of(lost.was.row).id < old.head.id)
-      return refuse_former_id(old, old.name);
+    if (!old.holders.empty() && has_former_identity(old, lost))
+      return refuse_replacement(old, lost, old.name);
     // Missing files may return. Only the files of a later undelete, with a higher id, outrank them.
-    return is_lost || head_of(lost.was.row).id > old.head.id ? ok() : refuse_former_id(old, {});
+    return is_lost || head_of(lost.was.row).id > old.head.id ? ok()
+                                                             : refuse_replacement(old, lost, {});
   }
   return fail(errc::conflict, "the instance exists as \"" + old.name +
                                   "\", with files of its own. Copy what you need from " +
@@ -317,10 +334,8 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   set_generation(i, keeps_id ? &replaced.front() : nullptr);
   if (!keeps_id && supports(s, feature::surviving_disks))
     replicas::note_former_syncs(i, before, lost.folder);
-  // A newer replica holds the instance, so only an instance without replicas needs a warning.
-  const bool is_older = !keeps_id && std::ranges::any_of(replaced, [&](const instance& old) {
-    return are_behind(s, old, lost);
-  });
+  const bool is_older =
+      std::ranges::any_of(replaced, [&](const instance& old) { return are_behind(s, old, lost); });
   MUSTER_TRY(record_missing_volumes(ctx, by, i));
   release_other_volumes(ctx, s, lost, replaced, i);
   release_from_automation(s, i, !replaced.empty());

@@ -86,6 +86,12 @@ class FormerMembers(DisasterTest):
         self.assertGreater(time.monotonic() - started, THRESHOLD_S - 5)
         self.assertEqual((self.wait_running("db"), self.running_texts()), ("n1", [text]))
 
+    def test_instance_that_is_recreated_for_a_dead_member_raises_a_warning(self):
+        self.launch("web", self.owner, {"cluster.healing": "recreate"})
+        wait_for(lambda: json.loads(self.muster("replica", "list", "web", "--json"))["instances"][0]["possible"], DEADLINE_S, 0.3)
+        self.declare_others_dead()
+        self.assertIn("without the files that it had on n3", self.wait_problem("failed_over")["cause"])
+
     def assert_never_runs_twice_after_removal(self, promotes):
         text = self.launch_replicated(PROTECTED)
         run("ip", "link", "set", self.owner.link, "nomaster")

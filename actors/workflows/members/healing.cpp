@@ -158,9 +158,11 @@ private:
     if (!failover::is_recreated(s, one.row))
       return reassign_shared(ctx_, by_, s, one.row, lost_, *one.start, how_.assumed.is_requested);
     MUSTER_TRY(recreate_elsewhere(ctx_, by_, s, one.row, lost_, *one.start));
-    // The problem of an outage names its failovers, but an excluded member has no such problem.
+    // The problem of an outage names its failovers. A member that is excluded or left out has no
+    // such problem, or joins again before that problem is announced.
     if ((state::is_raised(s, warning_type::disk_outdated, lost_.id(), {}) ||
-         state::is_raised(s, warning_type::records_set_back, lost_.id(), {})) &&
+         state::is_raised(s, warning_type::records_set_back, lost_.id(), {}) ||
+         s.row<member_standing>({}, lost_.head.id).value_or(member_standing{}).is_left_out) &&
         supports(s, feature::surviving_disks))
       warn_on_error(
           ctx_.submit(

@@ -108,9 +108,11 @@ failure refuse_replacement(const object& old, const lost_one& lost,
   const std::string kind = table_of(old) == table::instance ? "instance" : "storage volume";
   const char* why = is_namesake(old, lost) ? "these files belong to another volume than the record "
                                            : "these files are older than the missing files of ";
+  const auto& in = lost.was.in.name;
+  const auto option = in == default_project ? "" : " --project " + in;
   const auto way_out = replica_name.empty()
                            ? "To give up the missing files"
-                           : "Continue with \"muster replica promote " + replica_name +
+                           : "Continue with \"muster replica promote " + replica_name + option +
                                  "\". To give up the replica instead";
   return fail(errc::conflict, why + in_quotes(name_of(old)) + ". " + way_out + ", delete that " +
                                   kind + " and try again");

@@ -228,6 +228,9 @@ void note_missing_files_after(const instances_settings& with, const order& faile
   const auto directory = container_directory(with.data_dir, failed.key.id);
   const auto who = load_container_identity(directory);
   if (who || who.error().code != errc::not_found) return;
+  const auto active = with.drivers.store->activate_root(
+      container_of(*now->me.view, std::get<instance>(now->row), with.data_dir));
+  if (active || active.error().code != errc::not_found) return;
   warn_on_error(access.write(record_position{.key = failed.key,
                                              .lineage = lineage_of(now->row),
                                              .fault = file_fault::missing,

@@ -92,6 +92,37 @@ class FormerMembers(DisasterTest):
         self.declare_others_dead()
         self.assertIn("without the files that it had on n3", self.wait_problem("failed_over")["cause"])
 
+    def rejoin_with_files_of_a_failover_that_the_survivor_has_missed(self):
+        """Returns the server that has run the instance, and the text that it has written."""
+        self.launch("db", self.survivor, {"cluster.replicas": "1", "cluster.replicas.interval": "1H"})
+        holder, = self.sync("db")
+        self.wait_until_idle(self.survivor)
+        self.survivor.power_off()
+        self.asked = holder
+        wait_for(lambda: holder.muster("replica", "promote", "db").returncode == 0, DEADLINE_S, 0.5)
+        self.wait_running("db")
+        later = self.write("db")
+        self.wait_until_idle(holder)
+        self.asked = self.survivor
+        self.declare_others_dead()
+        self.wait_running("db")
+        self.rejoin(holder)
+        return holder, later
+
+    def test_files_of_a_failover_that_the_survivor_has_missed_are_offered(self):
+        holder, later = self.rejoin_with_files_of_a_failover_that_the_survivor_has_missed()
+        self.recover_files(holder)
+        self.assertIn("has used its older files on n1", self.wait_problem("rolled_back")["cause"])
+        self.assertEqual(self.text_of("db-before-failover"), later)
+
+    def test_move_sets_the_files_of_a_missed_failover_aside(self):
+        holder, later = self.rejoin_with_files_of_a_failover_that_the_survivor_has_missed()
+        current = self.write("db")
+        self.act("db", "stop")
+        wait_for(lambda: not self.error_of("POST", f"/1.0/instances/db?target={holder.name}", {"migration": True}), DEADLINE_S, 0.5)
+        self.recover_files(holder)
+        self.assertEqual((self.text_of("db"), self.text_of("db-before-failover")), (current, later))
+
     def assert_never_runs_twice_after_removal(self, promotes):
         text = self.launch_replicated(PROTECTED)
         run("ip", "link", "set", self.owner.link, "nomaster")

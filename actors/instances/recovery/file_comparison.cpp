@@ -181,7 +181,9 @@ std::optional<lost_one> find_files_after_lost_move(const instance& i, member_id 
   auto was = read_last_record(later->directory);
   const auto* used = who && was ? std::get_if<instance>(&was->row) : nullptr;
   // The files of an aborted move have the next generation too, but never had a record.
-  if (!used || used->owner != self || used->generation <= i.generation) return std::nullopt;
+  if (!used || used->generation <= i.generation) return std::nullopt;
+  const bool is_from_before_rejoin = used->owner != i.owner && used->generation == who->generation;
+  if (used->owner != self && !is_from_before_rejoin) return std::nullopt;
   return lost_one{later->pool, later->directory, *who, *std::move(was)};
 }
 

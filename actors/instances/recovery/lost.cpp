@@ -174,7 +174,9 @@ std::vector<lost_one> find_abandoned_branches(const state_view& s, member_id sel
   // The files of a move that is under way or was aborted have never had a record here.
   std::erase_if(all, [&](const lost_one& one) {
     const auto& was = std::get<instance>(one.was.row);
-    return was.owner != self || was.generation != one.who.generation;
+    const auto now = s.referring<instance>(by_id(table::instance, was.head.id));
+    // The record beside the files names a former id of this server if it has joined again.
+    return now.empty() || was.owner == now.front().owner || was.generation != one.who.generation;
   });
   return all;
 }

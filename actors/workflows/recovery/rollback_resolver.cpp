@@ -251,6 +251,20 @@ std::set<std::string> set_branches_aside(const context& ctx, const std::set<std:
 
 }  // namespace
 
+status report_abandoned_branches(const context& ctx) {
+  const auto read = ctx.server().read(node::freshness::strict);
+  MUSTER_TRY(read);
+  const auto& s = *read->state;
+  if (!supports(s, feature::surviving_disks)) return ok();
+  for (const auto& branch :
+       instances::find_abandoned_branches(s, ctx.server().self(), ctx.server().data_dir())) {
+    const auto i =
+        s.referring<instance>(by_id(table::instance, head_of(branch.was.row).id)).front();
+    if (ctx.online().contains(i.owner)) MUSTER_TRY(report_branch(ctx, s, i, branch));
+  }
+  return ok();
+}
+
 periodic_settings make_rollback_resolver(const context& ctx, raft::stop_member stop) {
   const auto pass = [&ctx]() -> std::chrono::milliseconds {
     const auto me = ctx.server().acting();

@@ -4,6 +4,7 @@
 #include "actors/pools/pool_places.hpp"
 #include "actors/workflows/recovery/offered_replicas.hpp"
 #include "actors/workflows/recovery/recover_files.hpp"
+#include "actors/workflows/recovery/rollback_resolver.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/json/json_writer.hpp"
@@ -152,6 +153,8 @@ response import_found(api& a, const request& r) {
 void add_recovery_routes(router& routes, api& a) {
   add_accept_files_route(routes, a);
   routes.add("POST", "/internal/recover/validate", [&a](const request& r, const captures&) {
+    if (const auto done = workflows::report_abandoned_branches(a.work()); !done)
+      return error(done.error());
     const auto now = a.server().read(node::freshness::strict);
     return now ? validate(a, r, *now->state) : error(now.error());
   });

@@ -8,6 +8,7 @@
 #include "schemas/file_positions.hpp"
 #include "schemas/relations/identities.hpp"
 #include "schemas/volume_replicas.hpp"
+#include "storage/instances/container_files.hpp"
 #include "storage/instances/replica_claims.hpp"
 #include "storage/instances/replica_records.hpp"
 #include "storage/instances/replica_store.hpp"
@@ -15,6 +16,7 @@
 #include "storage/owners/pool_mark.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <format>
 #include <ranges>
 
@@ -72,6 +74,18 @@ std::vector<instances::stored_replica> find_unclaimed_replicas(const std::string
   return all;
 }
 
+/// Returns the number of the sync in the same pool from which the files in `directory` were made,
+/// by a move or a failover. The files' own history begins after that sync.
+std::optional<std::uint64_t> sync_of_arrival(object_id id, const std::string& directory) {
+  const auto pool = std::filesystem::path(directory).parent_path().parent_path();
+  const auto sync = instances::load_sync_manifest(pool / "replicas" / instances::container_name(id),
+                                                  instances::manifest_name);
+  const auto who = instances::load_container_identity(directory);
+  if (!sync || !who || sync->instance != who->instance || sync->of.generation >= who->generation)
+    return std::nullopt;
+  return sync->number;
+}
+
 }  // namespace
 
 bool is_recorded_volume_replica(const state_view& s, member_id self,
@@ -100,8 +114,11 @@ bool is_contained_in_recovered_instance(const state_view& s,
 }
 
 void note_former_syncs(instance& recovered, object_id former, const std::string& directory) {
-  const auto history = instances::load_sync_history(directory, former, 0);
-  if (!history || history->ranges.empty()) return;  // such a replica then stays
+  auto history = instances::load_sync_history(directory, former, 0);
+  if (!history) return;  // such a replica then stays
+  if (const auto arrival = sync_of_arrival(former, directory))
+    history->ranges.push_back({*arrival, *arrival});
+  if (history->ranges.empty()) return;
   constexpr int noted_ranges_max = 8;
   auto& text = recovered.config[former_syncs_key] = std::to_string(former.value);
   for (const auto& range :

@@ -153,9 +153,10 @@ void note_received_sync(const context& ctx, const instance& i, const found_store
                "the next sync tries again, and a replica without a note stays");
   const auto s = ctx.server().local_view();
   const auto now = s->row<instance>(i.head.project, i.head.id);
-  if (!now || !is_replica_member(*now, ctx.server().self())) return;
-  update_replica_records(*s, *now, store.dir);
-  if (!std::ranges::contains(i.seeded, ctx.server().self()))
+  if (!now) return;
+  update_replica_records(*s, *now, store.dir);  // the sync of a move can be recovered too
+  if (is_replica_member(*now, ctx.server().self()) &&
+      !std::ranges::contains(i.seeded, ctx.server().self()))
     unpack_base_image(ctx, *s, i, store.pool);
 }
 

@@ -135,6 +135,18 @@ class RecoveredCopies(ReplicaTest):
         self.assertRegex(refusal, 'replicas/i.* from before the instance "db" was recovered')
         self.assertEqual([pathlib.Path(path).read_text() for path in glob.glob(f"{self.disk_of(holder)}/replicas/*/own/**/text", recursive=True)], [newer])
 
+    def test_sync_of_a_move_does_not_fail_the_recovery_of_a_removed_member(self):
+        for target in (*(f"--target {server.name} size=512MiB" for server in self.cluster.members), ""):
+            self.incus("storage", "create", "fast", "btrfs", *target.split())
+        text, target = self.launch("db", self.cluster[2], pool="fast"), self.cluster[3]
+        self.incus("move", "db", "--target", target.name)
+        target.power_off()
+        wait_for(lambda: not self.error_of("DELETE", f"/1.0/cluster/members/{target.name}?force=1"), DEADLINE_S, 0.5)
+        self.reset(target)
+        self.muster("join", self.muster("token", target.name).strip(), on=target)
+        self.recover_files(target)
+        self.assertEqual(self.text_of("db"), text)
+
 
 if __name__ == "__main__":
     unittest.main()

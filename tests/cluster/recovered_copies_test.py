@@ -147,6 +147,34 @@ class RecoveredCopies(ReplicaTest):
         self.recover_files(target)
         self.assertEqual(self.text_of("db"), text)
 
+    def assert_backup_elsewhere_survives_two_rejoins(self, replicas):
+        """The backup's member joins again while the owner is down, so the record beside the owner's files names its former id."""
+        keeper = self.cluster[3]
+        self.launch("db", keeper, {"cluster.replicas": "1"}, pool="default")
+        owner, = self.sync("db")
+        self.asked = next(server for server in self.cluster.members if server not in (keeper, owner))
+        self.api.done("POST", "/1.0/instances/db/backups", {"name": "kept"})
+        url = "/1.0/instances/db/backups/kept"
+        before = self.api.get(url).metadata["created_at"], self.api.get(f"{url}/export").body
+        keeper.power_off()
+        wait_for(lambda: self.asked.muster("replica", "promote", "db").returncode == 0, DEADLINE_S, 1)
+        self.incus("config", "set", "db", f"cluster.replicas={replicas}")
+        if replicas:
+            wait_for(lambda: "current" in self.muster("replica", "list", "db"), DEADLINE_S, 0.5)
+        self.wait_until_idle(owner)
+        owner.power_off()
+        self.rejoin(keeper)
+        self.rejoin(owner)
+        self.recover_files(owner)
+        wait_for(lambda: self.api.get(f"{url}/export").status == 200, DEADLINE_S, 0.5)
+        self.assertEqual((self.api.get(url).metadata["created_at"], self.api.get(f"{url}/export").body), before)
+
+    def test_backup_on_another_member_survives_when_both_members_join_again(self):
+        self.assert_backup_elsewhere_survives_two_rejoins(0)
+
+    def test_backup_of_a_replicated_instance_survives_when_both_members_join_again(self):
+        self.assert_backup_elsewhere_survives_two_rejoins(2)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -13,6 +13,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/features.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/row_scopes.hpp"
 #include "schemas/spread.hpp"
 #include "schemas/witnesses.hpp"
 
@@ -122,7 +123,10 @@ void take_the_place_of(transaction& tx, member_id old, const member& successor) 
   if (keeps_records) pass_replicas_on(tx, old, fresh);
   for (auto i : tx.referring<instance>(lost)) {
     const auto pending = tx.row<pending_failover>({}, i.head.id);
+    const auto backups = keeps_records ? tx.all<backup>(within(i)) : std::vector<backup>{};
     erase_dependents_but_position(tx, i);  // their files are lost, too
+    for (const auto& stored : backups)
+      if (stored.stored_on != fresh) tx.add(stored);
     if (pending) tx.put(*pending);
     i.tree.clear();
     i.carried = 0;

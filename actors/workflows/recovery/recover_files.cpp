@@ -60,11 +60,19 @@ std::vector<object> recreated_snapshots(const lost_one& lost, project_id home) {
 
 /// Appends to `kept` a new record for each backup of the lost instance whose file exists, or is
 /// stored on another member. That member takes the file out of its trash when it sees the record.
-void add_backups(const context& ctx, const lost_one& lost, project_id home,
-                 std::vector<object>& kept) {
+void add_backups(const context& ctx, const lost_one& lost, const std::vector<instance>& replaced,
+                 project_id home, std::vector<object>& kept) {
   const auto& was = std::get<instance>(lost.was.row);
   const auto s = ctx.server().local_view();
-  for (auto one : lost.was.backups) {
+  // The cluster's records go first: they name the present id of a member that has joined again.
+  std::vector<backup> all;
+  for (const auto& old : replaced)
+    std::ranges::copy(s->all<backup>(within(old)), std::back_inserter(all));
+  for (const auto& one : lost.was.backups)
+    if (!std::ranges::contains(all, one.uuid, &backup::uuid) &&
+        !std::ranges::contains(all, one.name, &backup::name))
+      all.push_back(one);
+  for (auto one : all) {
     const bool is_elsewhere = lost.who.cluster == cluster_of(*s) &&
                               one.stored_on != ctx.server().self() &&
                               s->row<member>({}, {one.stored_on.value});
@@ -348,7 +356,7 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   const auto backups = instances::backups_directory(ctx.server().data_dir(), i.uuid);
   const bool were_thrown_away = instances::take_backup_from_trash(ctx.server().data_dir(), backups);
   auto kept = recreated_snapshots<instance_snapshot>(lost, home);
-  add_backups(ctx, lost, home, kept);
+  add_backups(ctx, lost, replaced, home, kept);
   const remake_object command{{table::instance, home, {}}, {}, i, true, kept};
   const bool runs = is_lost_instance_running(ctx, lost, before);
   instances::container next;

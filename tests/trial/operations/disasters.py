@@ -5,6 +5,7 @@ import json
 import os
 import re
 import signal
+import string
 import time
 
 from hosts import run
@@ -147,12 +148,14 @@ def recover_files(trial, server):
 
 
 def delete_revived_objects(trial):
-    """A server that joins again also offers the replicas of instances and volumes that were deleted while it still had them."""
+    """A server that joins again also offers the replicas of instances and volumes that were deleted while it still had them.
+    A replica that the records no longer list becomes the volume NAME-replica."""
     for kind in ("instance", "volume"):
         inventory = trial.read_inventory()
         for key, shown in inventory.of(kind).items():
             awaits_promotion = any("awaits the promotion" in warning["type"] for warning in inventory.warnings_about(key))
-            if (shown.get("status") == "Error" or awaits_promotion) and key not in trial.state:
+            is_former_replica = kind == "volume" and key.name.rstrip(string.digits).endswith("-replica")
+            if (shown.get("status") == "Error" or awaits_promotion or is_former_replica) and key not in trial.state:
                 trial.log(f"    deletion of the revived {key} {send(trial.cluster.api, 'DELETE', key.url())}")
 
 

@@ -69,15 +69,16 @@ void add_backups(const context& ctx, const lost_one& lost, const std::vector<ins
   for (const auto& old : replaced)
     std::ranges::copy(s->all<backup>(within(old)), std::back_inserter(all));
   for (const auto& one : lost.was.backups)
-    if (!std::ranges::contains(all, one.uuid, &backup::uuid) &&
-        !std::ranges::contains(all, one.name, &backup::name))
-      all.push_back(one);
+    if (!std::ranges::contains(all, one.uuid, &backup::uuid)) all.push_back(one);
+  strings names;
   for (auto one : all) {
     const bool is_elsewhere = lost.who.cluster == cluster_of(*s) &&
                               one.stored_on != ctx.server().self() &&
                               s->row<member>({}, {one.stored_on.value});
     const auto file = instances::backup_path(ctx.server().data_dir(), was, one);
     if (!is_elsewhere && ::access(file.c_str(), F_OK) != 0) continue;
+    while (std::ranges::contains(names, one.name)) one.name += "-recovered";
+    names.push_back(one.name);
     one.head = head_of_copy(one);
     one.home = home;
     kept.emplace_back(std::move(one));

@@ -31,10 +31,12 @@ status sync_directory(const std::string& path) {
 
 namespace {
 
+constexpr const char* unfinished_suffix = ".new";
+
 enum class lasts : bool { until_reboot, always };
 
 status put_file(const std::string& path, std::string_view content, unsigned mode, lasts how_long) {
-  const std::string temporary = path + ".new";
+  const std::string temporary = path + unfinished_suffix;
   const auto abandon = [&](failure why) {
     ::unlink(temporary.c_str());
     return why;
@@ -61,6 +63,16 @@ status write_file_durably(const std::string& path, std::string_view content, uns
 
 status write_passing_file(const std::string& path, std::string_view content) {
   return put_file(path, content, 0600, lasts::until_reboot);
+}
+
+status remove_unfinished_files(const std::string& directory) {
+  std::error_code failed;
+  for (std::filesystem::directory_iterator at(directory, failed), end; !failed && at != end;
+       at.increment(failed))
+    if (at->path().extension() == unfinished_suffix && ::unlink(at->path().c_str()) != 0)
+      return system_failure("cannot remove", at->path());
+  if (!failed || failed == std::errc::no_such_file_or_directory) return ok();
+  return fail(errc::refused, "cannot list " + directory + ": " + failed.message());
 }
 
 result<std::string> read_file(const std::string& path, std::size_t bytes_max) {

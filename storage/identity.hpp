@@ -25,6 +25,9 @@ status store_identity(const std::string& path, const identity& who);
 status write_file_durably(const std::string& path, std::string_view content, unsigned mode = 0600);
 /// About processes: whole for each reader; a power cut may leave it empty, or as it was.
 status write_passing_file(const std::string& path, std::string_view content);
+/// Removes the temporary files that interrupted writes have left in a directory that only muster
+/// writes to. The caller ensures that no write is in progress. The directory need not exist.
+status remove_unfinished_files(const std::string& directory);
 /// @errors errc::not_found, errc::too_large above `bytes_max`.
 result<std::string> read_file(const std::string& path, std::size_t bytes_max = 1u << 20);
 status sync_directory(const std::string& path);

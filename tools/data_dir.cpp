@@ -1,6 +1,7 @@
 #include "tools/data_dir.hpp"
 
 #include "actors/host/limits/running.hpp"
+#include "actors/node/member_files.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/disk/folder_modes.hpp"
 #include "storage/identity.hpp"
@@ -15,6 +16,19 @@
 #include <unistd.h>
 
 namespace muster::tools {
+
+namespace {
+
+/// These directories have a file for each object, so a later write need not replace the temporary
+/// file that a crash has left.
+void remove_interrupted_writes(const std::string& data_dir) {
+  if (node::is_running(data_dir)) return;  // this process is about to be refused
+  for (const char* directory : {paths::provenance, paths::applied_records})
+    warn_on_error(storage::remove_unfinished_files(data_dir + directory),
+                  "Failed to remove the files of interrupted writes");
+}
+
+}  // namespace
 
 result<std::string> enter_data_dir(const std::string& as_typed) {
   const bool is_new = ::mkdir(as_typed.c_str(), 0711) == 0;
@@ -31,6 +45,7 @@ result<std::string> enter_data_dir(const std::string& as_typed) {
                     ". This server would not know them, and they could run twice. Put the former "
                     "data directory back, or stop them with: muster shutdown --data-dir " +
                     name);
+  remove_interrupted_writes(name);
   const auto file = name + "/data-dir";
   auto kept = storage::read_file(file, 64u << 10);
   if (!kept && kept.error().code != errc::not_found) return kept.error();

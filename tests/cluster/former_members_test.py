@@ -123,6 +123,28 @@ class FormerMembers(DisasterTest):
         self.recover_files(holder)
         self.assertEqual((self.text_of("db"), self.text_of("db-before-failover")), (current, later))
 
+    def test_two_backups_of_one_name_are_kept_if_the_survivor_has_missed_a_rename(self):
+        url = "/1.0/instances/db/backups"
+
+        def create_backup():
+            self.write("db")
+            self.api.done("POST", url, {"name": "kept"})
+            return self.api.get(f"{url}/kept/export").body
+        self.launch("db", self.owner)
+        first = create_backup()
+        self.wait_until_idle(self.survivor)
+        self.survivor.power_off()
+        self.asked = self.owner
+        wait_for(lambda: not self.error_of("POST", f"{url}/kept", {"name": "renamed"}), DEADLINE_S, 0.5)
+        second = create_backup()
+        self.wait_until_idle(self.owner)
+        self.asked = self.survivor
+        self.declare_others_dead()
+        self.rejoin(self.owner)
+        self.recover_files(self.owner)
+        self.assertEqual({one["name"]: self.api.get(f"{url}/{one['name']}/export").body for one in self.api.get(f"{url}?recursion=1").metadata},
+                         {"kept": first, "kept-recovered": second})
+
     def assert_never_runs_twice_after_removal(self, promotes):
         text = self.launch_replicated(PROTECTED)
         run("ip", "link", "set", self.owner.link, "nomaster")

@@ -1,7 +1,9 @@
-"""Tests that a server that restarts alone after all servers crashed does not revert to a state older than it had applied."""
+"""Tests that a server restarts after a crash with the state that it had applied, and without the files of interrupted writes."""
 import base64
+import glob
 import hashlib
 import os
+import shutil
 import signal
 import ssl
 import unittest
@@ -46,6 +48,20 @@ class RestartAfterCrash(unittest.TestCase):
         self.assertEqual(("/proc" in mounts, "/mnt/taken" in mounts), (True, False))
         self.assertEqual(alone.muster("shutdown", timeout=60).returncode, 0)
         self.assertEqual([pid for pid in pids if is_alive(pid)], [])
+
+    def test_start_removes_the_temporary_files_of_interrupted_writes(self) -> None:
+        server = self.enterContext(Cluster(1))[0]
+        upload_image(server.unix(60), os.path.dirname(server.dir))
+        server.unix(60).done("POST", "/1.0/instances", {"name": "kept", "source": TINY})
+        server.kill()
+        kept = [path for pattern in ("begun/i*", "made/pool-*") for path in glob.glob(f"{server.dir}/{pattern}") if not path.endswith(".new")]
+        self.assertEqual({os.path.basename(os.path.dirname(path)) for path in kept}, {"begun", "made"})
+        for path in kept:
+            shutil.copy(path, f"{path}0.new")
+        kept.append(shutil.copy(kept[0], f"{server.dir}/notes.new"))  # an operator's file
+        server.start().wait_ready()
+        self.assertEqual(glob.glob(f"{server.dir}/*/*0.new"), [])
+        self.assertEqual([path for path in kept if not os.path.exists(path)], [])
 
 
 if __name__ == "__main__":

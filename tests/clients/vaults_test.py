@@ -172,23 +172,6 @@ class Vaults(unittest.TestCase):
         self.assertEqual([b["id"] == first[0]["id"] for b in c.backups("small", "default/kept")], [False])
         self.assertNotIn("Backup to a vault", c.warnings())
 
-    def test_backup_that_hangs_delays_no_other_vault(self) -> None:
-        c = self.c
-        self.incus("launch", "tiny", "twice", "--target", "n1", given="")
-        self.addCleanup(self.incus, "delete", "-f", "twice")
-        slow = self.create("hanging", "twice")
-        self.create("prompt", "twice")
-        with ThreadPoolExecutor() as beside:
-            run = beside.submit(c.vault, "run", "hanging")
-            restic = wait_for(lambda: restics_of(slow), 60, 0.01)[0]
-            os.kill(restic, signal.SIGSTOP)
-            try:
-                self.assertIn("Backed up default/twice", c.vault("run", "prompt"))
-                self.assertFalse(run.done())
-            finally:
-                os.kill(restic, signal.SIGCONT)
-            self.assertIn("Backed up default/twice", run.result())
-
     def test_scheduled_backup_is_verified_and_later_repository_damage_is_detected(self) -> None:
         c = self.c
         c.fill("daily", "n2")
@@ -218,6 +201,26 @@ class Vaults(unittest.TestCase):
             self.assertIn(why, self.c.vault("create", "odd", *words, fails=True))
         self.assertIn("letters, digits", self.c.vault("create", "a,b", "--to", "/x", fails=True))
         self.assertIn("is not a valid time", self.c.vault("restore", "odd", "web", "--at", "noon", fails=True))
+
+
+class HangingBackup(unittest.TestCase):
+    """Uses the default timeout, so that the hanging backup outlasts the other backup on a slow machine."""
+
+    def test_backup_that_hangs_delays_no_other_vault(self) -> None:
+        c = self.enterContext(VaultCluster())
+        c.incus("launch", "tiny", "twice", "--target", "n1", given="")
+        slow = c.create("hanging", "twice")
+        c.create("prompt", "twice")
+        with ThreadPoolExecutor() as beside:
+            run = beside.submit(c.vault, "run", "hanging")
+            restic = wait_for(lambda: restics_of(slow), 60, 0.01)[0]
+            os.kill(restic, signal.SIGSTOP)
+            try:
+                self.assertIn("Backed up default/twice", c.vault("run", "prompt"))
+                self.assertFalse(run.done())
+            finally:
+                os.kill(restic, signal.SIGCONT)
+            self.assertIn("Backed up default/twice", run.result())
 
 
 class Sftp(unittest.TestCase):

@@ -343,6 +343,10 @@ class Copies(Importing):
         os.unlink(os.path.join(self.cluster[2].dir, "images", self.image))
         self.assertEqual(self.export(2).body, good)  # from the other source
         wait_for(lambda: [self.export(at).body for at in range(3)] == [good] * 3)  # and n1 has its own again
+        wait_for(lambda: set(noted().values()) == {"there"})
+        self.damage(0)
+        self.assertEqual(self.client(0).ask("POST", f"/internal/images/{self.image}/check").body, b"damaged")
+        wait_for(lambda: self.export(0).body == good)
         self.check_damaged_copy_is_replaced_while_it_is_read(good)
 
     def check_damaged_copy_is_replaced_while_it_is_read(self, good):
@@ -358,7 +362,11 @@ class Copies(Importing):
                 for _ in range(8):
                     wait_for(lambda: set(noted().values()) == {"there"})
                     self.damage(0)
-                    self.assertEqual(self.client(0).ask("POST", f"/internal/images/{self.image}/check").body, b"damaged")
+                    # A reader may find the damage first, so the check may see no file, or the new file.
+                    verdict = self.client(0).ask("POST", f"/internal/images/{self.image}/check")
+                    self.assertTrue(verdict.body in (b"damaged", b"good") or verdict.status == 404, verdict)
+                    with contextlib.suppress(FileNotFoundError), open(os.path.join(self.cluster[0].dir, "images", self.image), "rb") as f:
+                        self.assertTrue(f.read() == good, "the damaged file is still there")
                     wait_for(lambda: self.export(0).body == good)
             finally:
                 done.set()

@@ -19,10 +19,10 @@ namespace muster::tools {
 
 namespace {
 
-/// These directories have a file for each object, so a later write need not replace the temporary
-/// file that a crash has left.
+/// Removes the temporary files that a crash has left in the directories with one file per object.
+/// Such a file would stay forever if the object's file is never written again.
 void remove_interrupted_writes(const std::string& data_dir) {
-  if (node::is_running(data_dir)) return;  // this process is about to be refused
+  if (node::is_running(data_dir)) return;  // another musterd may be writing these files
   for (const char* directory : {paths::provenance, paths::applied_records})
     warn_on_error(storage::remove_unfinished_files(data_dir + directory),
                   "Failed to remove the files of interrupted writes");

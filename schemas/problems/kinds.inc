@@ -347,6 +347,16 @@ KIND(templates_left_out, "Import left out templates", "",
      "incus warning acknowledge {uuid}")
 
 SECTION("Virtual machines")
+KIND(vm_failed, "Virtual machine has failed", "",
+     by_cause, lasting, 0, independent,
+     "muster leaves the VM as it is, because the VM is not set to restart.",
+     "Read the VM's log and console, and then restart the VM",
+     "incus restart --force {name}{project}")
+KIND(vm_waits_for_space, "Virtual machine is paused for lack of disk space", "",
+     degrades, lasting, 0, independent,
+     "muster resumes the VM as soon as its writes succeed.",
+     "Free some space in the VM's storage pool on {member}",
+     "")
 KIND(vm_changes_not_applied, "Virtual machine lacks configured changes", "",
      degrades, lasting, 0, independent,
      "The VM keeps running with its former hardware.",
@@ -416,6 +426,17 @@ KIND(shared_storage_outdated, "Shared storage is not up to date", "",
      "The member retries every 10 s.",
      "Check the member's connection to the storage cluster, and its rights there",
      "")
+KIND(shared_fence_unavailable, "Shared storage cannot fence a lost member", "",
+     degrades, lasting, 0, independent,
+     "No instance of the pool fails over to the member. muster tries the fence again.",
+     "Give the pool's Ceph user the monitor capability \"profile rbd\"",
+     "")
+KIND(volume_failed, "File system of a volume has failed", "",
+     degrades, lasting, 0, independent,
+     "muster restarts the protected instances that use the volume, and mounts the volume again "
+     "at the next start.",
+     "Read the kernel log on {member}, remove the cause, and restart the volume's instances",
+     "journalctl --dmesg")
 KIND(size_not_enforced, "Storage pool does not hold sizes",
      "Storage pool cannot enforce size limits",
      by_cause, lasting, 0, independent,

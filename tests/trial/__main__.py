@@ -61,6 +61,7 @@ def parse_options():
     add("--jobs", type=between(1, 32), metavar="N", help="run this many clusters at once (default: 1)")
     add("--steps", type=between(1, 10_000), metavar="N", help=f"draw this many steps from each seed (default: {DEFAULT_STEPS})")
     add("--features", nargs="*", choices=FEATURES, metavar="NAME", help=f"enable these features instead of a random subset of: {', '.join(FEATURES)}")
+    add("--add-features", nargs="+", choices=FEATURES, metavar="NAME", help="enable these features in addition to the random subset")
     add("--ordinary", action="store_true", default=None, help="do ordinary work and a rolling maintenance without faults, and accept no message")
     add("--upgrade-from", type=program_directory, metavar="DIR", help="start the members with the release in this directory, and upgrade them")
     add("--replay", type=stored_plan, metavar="FILE", help="run the steps in this file")
@@ -69,11 +70,11 @@ def parse_options():
     add("--shrink-minutes", type=between(0, 100_000), default=15, metavar="N", help="shrink the steps of the first failure for this long (default: 15)")
     add("--output", type=pathlib.Path, default=pathlib.Path(ROOT, "build/trial"), metavar="DIR", help="store the logs here (default: build/trial)")
     options = parser.parse_args()
-    for name in ("minutes", "seed", "jobs", "steps", "features", "ordinary"):
+    for name in ("minutes", "seed", "jobs", "steps", "features", "add_features", "ordinary"):
         if options.replay and getattr(options, name) is not None:
-            parser.error(f"--{name} cannot be combined with --replay")
-    if options.ordinary and options.upgrade_from:
-        parser.error("--ordinary cannot be combined with --upgrade-from")
+            parser.error(f"--{name.replace('_', '-')} cannot be combined with --replay")
+    if options.ordinary and (options.upgrade_from or options.add_features):
+        parser.error("--ordinary cannot be combined with --upgrade-from or --add-features")
     if os.geteuid() != 0:
         parser.error("the trial creates namespaces and needs root")
     try:
@@ -137,7 +138,7 @@ class Campaign:
         while True:
             seed = next(self.seeds)
             drawn = (seed, options.steps or DEFAULT_STEPS, options.features)
-            plan = options.replay or (ordinary_plan(*drawn) if options.ordinary else draw_plan(*drawn, bool(options.upgrade_from)))
+            plan = options.replay or (ordinary_plan(*drawn) if options.ordinary else draw_plan(*drawn, bool(options.upgrade_from), options.add_features or ()))
             result = self.run(plan, "replay" if options.replay else f"seed {seed}", self.end_time)
             self.results.append(result)
             outcome = "".join(f"\n  FAILED {text}" for _, text in result["failures"]) or (

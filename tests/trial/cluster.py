@@ -91,14 +91,21 @@ class Server(Host):
 
 
 class Cluster(Hosts):
-    """`members` lists the servers that belong to the cluster; `hosts` also lists the removed servers. Needs a private mount namespace."""
+    """`members` lists the servers that belong to the cluster; `hosts` also lists the witness and the removed servers.
+
+    Two servers get a witness. Needs a private mount namespace."""
 
     def __init__(self, count, programs, features, footprint):
         self.footprint = footprint  # lists what is on a server
         self.programs, self.uses_host_names, self.members, self.certificates = programs, "host-names" in features, [], {}
         self.drops_unsynced_data = "hard-power-cuts" in features
         self.has_uplink, self.bgp_peer, self.bgp_speakers = False, None, set()
+        self.witnesses = []
         super().__init__(count)
+
+    @property
+    def with_witnesses(self):
+        return [*self.members, *self.witnesses]
 
     def __getitem__(self, index):
         return self.members[index]
@@ -127,7 +134,17 @@ class Cluster(Hosts):
         wait_for(lambda: server.name in self.online(), 60)
         return server
 
+    def add_witness(self):
+        witness = self.add_host()
+        self.witnesses.append(self.members.pop())
+        token = self[0].command("token", witness.name).metadata.strip()
+        joined = witness.start().wait_ready().command("join", token, "--witness", "--address", witness.address)
+        assert joined, joined
+        wait_for(lambda: witness.name in self.online(), 60)
+
     def configure(self, voters):
+        if len(self.members) < voters:
+            self.add_witness()
         self.api.done("PATCH", "/1.0", {"config": {"cluster.max_voters": str(voters), "cluster.healing_threshold": str(HEALING_THRESHOLD_S),
                                                    "cluster.offline_threshold": "10", "images.auto_update_interval": "0"}})
         wait_for(lambda: self[0].status()["voters"] == voters, 60, 0.1)
@@ -150,7 +167,7 @@ class Cluster(Hosts):
 
     def follow_renames(self, inventory):
         names = {member["url"]: key.name for key, member in inventory.of("member").items()}
-        for server in self.members:
+        for server in self.with_witnesses:
             server.name = names.get(f"https://{server.address}", server.name)
             server.names.add(server.name)
 

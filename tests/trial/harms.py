@@ -17,6 +17,9 @@ FAULT_HARMS = {
                     "failover_drill_failed", "restore_drill_failed"}}
 
 EVACUATION = {"stopped_by_evacuation", "failover_impossible", "application_degraded", "vm_restarted_by_move"}
+LOST_DISK = OUTAGE | {"pool_unavailable", "pool_read_only", "pool_degraded", "pool_hanging", "instance_files_missing", "instance_crashed"}
+BROKEN_HOST = OUTAGE | {"job_failing", "network_unavailable", "pool_unavailable"}
+INTERRUPTED_MAINTENANCE = OUTAGE | EVACUATION | {"maintenance_failed"}
 # The effects of these operations stay until another operation undoes them.
 OPERATION_HARMS = {
     **dict.fromkeys(("member-evacuate", "member-restore", "member-remove"), EVACUATION),
@@ -37,6 +40,7 @@ OPERATION_HARMS = {
     "vault-cancel": {"backup_failed"},
     "server-speak-bgp": {"bgp_session_down", "bgp_not_applied"}}  # the only peer has no IPv6 address
 FEATURE_HARMS = {
+    "overcommit": {"size_not_enforced"},
     "vms": {"vms_emulated", "vm_copy_not_frozen", "vm_changes_not_applied", "vm_restarted_by_move", "size_not_enforced", "failover_impossible"},
     "proxies": {"devices_not_applied", "failover_impossible", "start_failed", "stopped_by_evacuation", "application_degraded"}}
 CRASHING_APPLICATION = {"application_degraded", "application_exits", "application_unhealthy"}

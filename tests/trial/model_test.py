@@ -1,8 +1,10 @@
 """Tests the parts of the trial that need no cluster, above all that the model rejects wrong results."""
+import math
 import pathlib
 import unittest
 
 from trial import coverage, harms, model, plan
+from trial.availability import Condition, Situation, Subject
 from trial.checks.reachability import Endpoint, may_connect
 from trial.faults import FAULTS
 from trial.objects import key_of
@@ -87,11 +89,69 @@ class Reachability(unittest.TestCase):
         self.assertIs(may_connect(self.endpoint("amber"), self.endpoint("blue"), 80), False)
 
 
+class Availability(unittest.TestCase):
+    MEMBERS = frozenset({"n1", "n2", "n3"})
+    REPLICATED = Subject("n1", "fast", False, MEMBERS, frozenset({"n1", "n2"}))
+    RECREATED = REPLICATED._replace(is_recreated=True)
+
+    def situation(self, missing_pools=(), grace_s=None, **conditions):
+        return Situation(10, self.MEMBERS, conditions, frozenset(missing_pools), grace_s)
+
+    def test_an_instance_on_a_working_member_is_due_at_once(self):
+        self.assertEqual(self.situation(n2=Condition.LOST).due_s(self.REPLICATED), 0)
+
+    def test_an_instance_of_a_lost_member_is_due_after_the_threshold(self):
+        self.assertEqual(self.situation(n1=Condition.LOST).due_s(self.REPLICATED), 10)
+
+    def test_nothing_is_promised_without_a_quorum(self):
+        self.assertEqual([self.situation(n3=Condition.LOST, **{name: Condition.SHUT_DOWN}).due_s(self.REPLICATED) for name in ("n1", "n2")], [math.inf] * 2)
+
+    def test_a_broken_member_votes_but_is_no_target(self):
+        situations = (self.situation(n1=Condition.LOST, **{name: Condition.BROKEN}) for name in ("n3", "n2"))
+        self.assertEqual([situation.due_s(self.REPLICATED) for situation in situations], [10, math.inf])
+
+    def test_a_replica_counts_only_on_a_permitted_member_with_the_pool(self):
+        restricted = self.REPLICATED._replace(permitted=frozenset({"n1", "n3"}))
+        self.assertEqual(self.situation(n1=Condition.LOST).due_s(restricted), math.inf)
+        self.assertEqual(self.situation([("n2", "fast")], n1=Condition.LOST).due_s(self.REPLICATED), math.inf)
+
+    def test_a_recreated_instance_needs_its_image_on_any_other_member(self):
+        subjects = (self.RECREATED._replace(permitted=frozenset({"n1", "n3"})), self.RECREATED._replace(with_data=frozenset({"n1"})))
+        self.assertEqual([self.situation(n1=Condition.LOST).due_s(subject) for subject in subjects], [10, math.inf])
+
+    def test_a_planned_stop_waits_for_the_grace_time_and_the_threshold(self):
+        for condition in (Condition.SHUT_DOWN, Condition.DAEMON_STOPPED):
+            situations = [self.situation(grace_s=grace_s, n1=condition) for grace_s in (None, 25, 5, math.inf)]
+            self.assertEqual([situation.due_s(self.REPLICATED) for situation in situations], [900, 25, 10, math.inf])
+            self.assertEqual([situation.earliest_failover_s(self.REPLICATED) for situation in situations], [900, 25, 10, math.inf])
+
+    def test_the_grace_time_does_not_delay_the_failover_from_a_lost_member(self):
+        self.assertEqual(self.situation(grace_s=math.inf, n1=Condition.LOST).due_s(self.REPLICATED), 10)
+
+    def test_an_instance_is_due_if_its_member_lives_but_cannot_run_it(self):
+        situations = (self.situation(n1=Condition.BROKEN), self.situation([("n1", "fast")]), self.situation([("n1", "other")]))
+        self.assertEqual([situation.due_s(self.REPLICATED) for situation in situations], [40, 40, 0])
+
+    def test_recreation_after_a_planned_stop_or_for_a_missing_pool_needs_an_explicit_grace_time(self):
+        for facts, due_s in (({"n1": Condition.SHUT_DOWN}, 25), ({"missing_pools": [("n1", "fast")]}, 40)):
+            self.assertEqual([self.situation(grace_s=grace_s, **facts).due_s(self.RECREATED) for grace_s in (None, 25)], [math.inf, due_s])
+
+    def test_a_member_that_nobody_has_heard_is_lost_after_five_minutes(self):
+        self.assertEqual(self.situation(n1=Condition.UNHEARD).due_s(self.REPLICATED), 300)
+
+
 class Plans(unittest.TestCase):
     def test_a_seed_determines_the_plan_and_the_printed_plan_can_be_read_back(self):
         for seed in range(20):
             self.assertEqual(plan.parse(str(plan.draw_plan(seed, 50)).replace("\n", "\r\n")), plan.draw_plan(seed, 50))
             self.assertNotEqual(plan.draw_plan(seed, 50), plan.draw_plan(seed + 1, 50))
+
+    def test_with_availability_a_third_of_the_seeds_have_two_servers_and_half_overcommit(self):
+        plans = [plan.draw_plan(seed, 50, added_features=["availability"]) for seed in range(30)]
+        self.assertEqual([plan.parse(str(drawn)) for drawn in plans], plans)
+        self.assertEqual((sum(drawn.members == 2 for drawn in plans), sum(plan.OVERCOMMIT in drawn.features for drawn in plans)), (10, 15))
+        names = {draw.name for drawn in plans for step in drawn.steps for draw in step}
+        self.assertLessEqual({name for name in OPERATIONS if name.startswith("outage-")}, names)
 
     def test_an_ordinary_plan_has_one_maintenance_and_no_fault(self):
         for seed in range(20):
@@ -103,7 +163,8 @@ class Plans(unittest.TestCase):
         self.assertEqual(harms.FAULT_HARMS.keys(), FAULTS.keys())
         self.assertLessEqual(harms.OPERATION_HARMS.keys(), OPERATIONS.keys())
         table = pathlib.Path(__file__).resolve().parents[2].joinpath("schemas/problems/kinds.inc").read_text(encoding="utf-8")
-        named = harms.CRASHING_APPLICATION.union(*harms.FAULT_HARMS.values(), *harms.OPERATION_HARMS.values(), *harms.FEATURE_HARMS.values())
+        named = harms.CRASHING_APPLICATION.union(harms.LOST_DISK, harms.BROKEN_HOST, harms.INTERRUPTED_MAINTENANCE, *harms.FAULT_HARMS.values(),
+                                                 *harms.OPERATION_HARMS.values(), *harms.FEATURE_HARMS.values())
         self.assertEqual([kind for kind in named if f"KIND({kind}," not in table], [])
 
     def test_an_unknown_operation_is_named_in_the_error(self):

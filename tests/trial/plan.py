@@ -12,9 +12,11 @@ from .user import OPERATIONS
 SETTINGS = {"five-voters", "hard-power-cuts", "host-names", "recreation"}  # features that have no operations of their own
 FEATURES = sorted({feature for operation in OPERATIONS.values() for feature in operation.features} | SETTINGS)
 ORDINARY = "ordinary"  # marks a run without faults and harmful operations, which must send no message
+OVERCOMMIT = "overcommit"  # marks a run in which the limits of two containers exceed a member's memory and pool
 FEATURE_PROBABILITIES = {"networks": 0.8, "replicas": 0.75, "volumes": 0.75, "vms": 0.25, "vaults": 0.4, "host-names": 0.3, "recreation": 0.3,
-                         "hard-power-cuts": 0.8}
-DISASTER_PROBABILITY = 0.12  # of a step
+                         "hard-power-cuts": 0.8, "availability": 0}
+SOLITARY_PROBABILITIES = {"disasters": 0.12, "availability": 0.15}  # of a step that is a disaster or an outage
+NEED_THREE_SERVERS = {"disasters", "membership"}
 
 
 class Draw(typing.NamedTuple):
@@ -44,9 +46,9 @@ class Plan:
 
 def parse(text):
     lines = [line.split() for line in text.splitlines() if line.strip()]
-    if [words[0] for words in lines[:2]] != ["members", "features"] or lines[0][1:] not in (["3"], ["4"], ["5"]):
-        raise ValueError('the first lines must be "members N" with N from 3 to 5, and "features NAME ..."')
-    for feature in set(lines[1][1:]) - {*FEATURES, *PREPARED_DRIVERS, ORDINARY}:
+    if [words[0] for words in lines[:2]] != ["members", "features"] or lines[0][1:] not in (["2"], ["3"], ["4"], ["5"]):
+        raise ValueError('the first lines must be "members N" with N from 2 to 5, and "features NAME ..."')
+    for feature in set(lines[1][1:]) - {*FEATURES, *PREPARED_DRIVERS, ORDINARY, OVERCOMMIT}:
         raise ValueError(f'"{feature}" is not a feature')
     steps = [[parse_draw(word) for word in words] for words in lines[2:]]
     for step in steps:
@@ -72,13 +74,24 @@ def shuffled_forever(rng, names):
         yield from rng.sample(names, len(names))
 
 
-def draw_plan(seed, step_count, features=None, upgrades=False):
+def vary_cluster(plan, seed):
+    """Gives every third seed two servers and a witness, and lets every second seed overcommit."""
+    features = {*plan.features, "replicas", *[OVERCOMMIT] * (seed % 2 == 0)}
+    if seed % 3 == 0:
+        plan.members, features = 2, features - NEED_THREE_SERVERS
+    plan.features = sorted(features)
+
+
+def draw_plan(seed, step_count, features=None, upgrades=False, added_features=()):
     rng = random.Random(seed)
     drawn = [feature for feature in FEATURES if rng.random() < FEATURE_PROBABILITIES.get(feature, 0.6)]
-    plan = Plan(rng.choice((3, 3, 4, 5)), drawn if features is None else features, [])
+    plan = Plan(rng.choice((3, 3, 4, 5)), sorted({*(drawn if features is None else features), *added_features}), [])
+    if "availability" in plan.features:
+        vary_cluster(plan, seed)
     names = shuffled_forever(rng, [name for name, operation in sorted(OPERATIONS.items())
-                                   if operation.features <= set(plan.features) - {"disasters"} for _ in range(operation.weight)])
-    disasters = shuffled_forever(rng, sorted(name for name, operation in OPERATIONS.items() if "disasters" in operation.features))
+                                   if operation.features <= set(plan.features) - SOLITARY_PROBABILITIES.keys() for _ in range(operation.weight)])
+    solitary = {feature: shuffled_forever(rng, [name for name, operation in sorted(OPERATIONS.items()) if feature in operation.features
+                                                for _ in range(operation.weight)]) for feature in SOLITARY_PROBABILITIES if feature in plan.features}
     faults, fault_probability = shuffled_forever(rng, sorted(FAULTS) + ["power-loss"] * 2 * ("replicas" in plan.features)), rng.choice((0.15, 0.25, 0.4))
     while len(plan.steps) < step_count:
         focus = rng.randrange(1000)
@@ -89,8 +102,8 @@ def draw_plan(seed, step_count, features=None, upgrades=False):
         elif upgrades and len(plan.steps) < 4:  # the earlier release has known faults, so it only creates objects
             chosen = rng.choices([name for name, operation in sorted(OPERATIONS.items()) if operation.features <= set(plan.features)
                                   and name.removesuffix("-create") in ("instance", "snapshot", "volume", "pool", "acl", "record", "backup", "vault")], k=4)
-        elif "disasters" in plan.features and rng.random() < DISASTER_PROBABILITY:
-            chosen = [next(disasters)]
+        elif due := [feature for feature in solitary if rng.random() < SOLITARY_PROBABILITIES[feature]]:
+            chosen = [next(solitary[due[0]])]
         elif rng.random() < fault_probability:
             chosen = [next(faults), *(next(names) for _ in range(rng.choice((0, 3, 6, 9))))]
         else:
@@ -104,7 +117,7 @@ def draw_plan(seed, step_count, features=None, upgrades=False):
 def ordinary_plan(seed, step_count, features=None):
     """Draws a plan without faults and harmful operations, with a rolling maintenance of all members in its middle."""
     drawn = draw_plan(seed, 1, features).features
-    harmful = {*FEATURE_HARMS, "disasters", *(["recreation"] if "snapshots" in drawn else [])}  # an instance with snapshots is not recreated
+    harmful = {*FEATURE_HARMS, *SOLITARY_PROBABILITIES, *(["recreation"] if "snapshots" in drawn else [])}  # an instance with snapshots is not recreated
     if {"replicas", "volumes"} <= set(drawn):  # a volume that a copy shares, or that is in another pool, ends an instance's protection
         harmful.add("volumes" if seed % 2 else "replicas")
     plan = draw_plan(seed, 3 * step_count, sorted({*drawn, "members"} - harmful))

@@ -7,7 +7,7 @@ import time
 from loopback import BIN
 
 from . import harms, model
-from .checks import failover, instances, reachability, references
+from .checks import availability, failover, instances, reachability, references
 from .checks.ledger import Ledger
 from .checks.messages import Messages
 from .checks.processes import ProcessWatch
@@ -181,7 +181,8 @@ class Trial:
         server = rng.choice(self.cluster.members)
         if preferred and rng.random() < 0.85:
             server = self.cluster.named(self.inventory[rng.choice(preferred)]["location"])
-        servers = [server, *rng.sample([other for other in self.cluster.members if other is not server], fault.server_count - 1)]
+        servers = [server, *rng.sample([other for other in self.cluster.with_witnesses if other is not server], fault.server_count - 1)]
+        judge = availability.judge_of_fault(self, actions) if protected and fault.causes_failover else None
         if protected and fault.causes_failover:
             self.expect("failover verdicts", lambda: failover.unreported_risks(self))
             altered = model.roots_of(effect for action in actions if action.name not in ("instance-restart", "instance-move") for effect in action.effects)
@@ -196,6 +197,8 @@ class Trial:
                 time.sleep(rng.uniform(2, 5) + (HEALING_THRESHOLD_S if (fault.causes_failover or fault.is_planned) and rng.random() < 0.5 else 0))
                 if self.promised:
                     self.expect("failover", lambda: failover.missing_failovers(self, servers, self.promised, may_change_verdicts))
+                if judge:
+                    judge.expect_failovers(servers, self.failovers.fault_times[server], f"{draw.name} of a server")
                 if fault.reported_as:
                     self.expect("messages", lambda: self.messages.unreported_fault(fault.reported_as, server))
             self.log(f"  {draw.name} has ended")
@@ -208,7 +211,7 @@ class Trial:
             self.promised = {}
 
     def busy_members(self):
-        for server in self.cluster.members:
+        for server in self.cluster.with_witnesses:
             if not server.is_running() and server.process.returncode == 1 and "No space left on device" in server.log_text()[-3000:]:
                 server.start().wait_ready(60)  # musterd exits if it cannot store its state, and relies on systemd for the restart
             if not server.is_running():
@@ -278,6 +281,8 @@ class Trial:
                 state.lose_writes(instance, max(lost_since, self.promised.get(instance, 0)), attached)
             elif instance in self.recreatable and instance in state:
                 state.change(instance, records=model.Records(), has_failed_over=True)
+                for snapshot in (child for child in state.children(instance) if child.kind == "snapshot"):
+                    state.change(snapshot, is_optional=True)
         return state
 
     def compare_with_model(self, actions, uncertain, entries):

@@ -17,7 +17,7 @@ SPARSE_FILE, SPARSE_KIB_MAX = "sparse", 2048
 # Operations whose names begin like this can turn replicas off, delete a disk and restore it, or remove a member with a replica.
 DISCARDING = ("replica-disable", "profile-", "application-undo", "instance-undelete", "volume-undelete", "vault-restore-deleted", "instance-refresh",
               "instance-move-to-project", "snapshot-restore", "member-remove", "member-lose", "member-join", "disaster-older-pools",
-              "disaster-older-server", "disaster-lost-quorum")
+              "disaster-older-server", "disaster-lost-quorum", "outage-failed-disk")
 
 
 class Replicated(typing.NamedTuple):

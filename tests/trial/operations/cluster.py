@@ -162,7 +162,8 @@ def lose(user):
 
 
 def some_members(user):
-    return {"members": [server.name for server in user.random.sample(user.trial.cluster.members, user.choose(2, 3))]}
+    servers = user.trial.cluster.members
+    return {"members": [server.name for server in user.random.sample(servers, user.choose(2, 3) - (len(servers) < MEMBERS_MIN))]}
 
 
 def custom_group(user):

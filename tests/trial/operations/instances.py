@@ -1,7 +1,9 @@
 """Operations on containers, virtual machines, their snapshots, backups and replicas, and profiles."""
+import os
+
 from .. import model
 from ..cluster import ROOT_DISK, SERVICE_PORT
-from ..objects import TENANTS, is_application, is_vm, volumes_of
+from ..objects import TENANTS, is_application, is_vm, key_of, volumes_of
 from ..requests import execute, fetch, read
 from ..user import Action, operation
 from ..workload import ADD_FILES
@@ -27,8 +29,15 @@ def plain_profile(user):
     return user.need("profile", lambda key, shown: key.name != "default" and not is_application(shown))
 
 
+def overcommit(user, body):
+    """Gives a new container limits of more than half of a member's memory and of its pool."""
+    root = body["devices"]["root"]
+    body["config"]["limits.memory"] = f"{os.sysconf('SC_PHYS_PAGES') * os.sysconf('SC_PAGE_SIZE') * 3 // 5 >> 20}MiB"
+    root["size"] = "4GiB" if user.inventory[key_of("pool", "", root["pool"])]["driver"] == "dir" else "1200MiB"
+
+
 @operation("instance-create", "", "POST /1.0/instances", weight=3)
-def launch(user, as_vm=False, network=None, pool=""):
+def launch(user, as_vm=False, network=None, pool="", config=None, target=""):
     source, records = image_source(user, as_vm)
     key = user.new_key("instance")
     body = {"name": key.name, "source": source, "start": True, "type": "virtual-machine" if as_vm else "container",
@@ -42,7 +51,10 @@ def launch(user, as_vm=False, network=None, pool=""):
         body["devices"]["eth0"] = new_nic(user, network)
     if user.has("replicas") and user.chance(0.6):
         body["config"].update(protection(user))
-    target = user.server().name if user.chance(0.6) else ""
+    if user.has("overcommit") and not as_vm:
+        overcommit(user, body)
+    body["config"].update(config or {})
+    target = target or (user.server().name if user.chance(0.6) else "")
     return user.request("POST", key.collection_url(target=target), body, model.creates(key, {**body, "location": target}, records),
                         model.powers(key, "Running"), may_stop_halfway=True)
 

@@ -81,7 +81,7 @@ def maintain(user):
 @operation("cluster-shutdown", "members", is_exclusive=True)
 def shut_down(user):
     require_current_release(user)
-    servers, coordinator = user.trial.cluster.members, user.server()
+    servers, coordinator = user.trial.cluster.with_witnesses, user.server()
 
     def perform():
         result = coordinator.command("shutdown", "--cluster")

@@ -107,6 +107,10 @@
   X(intact_image_copies, seventh, "Only an intact file counts as a copy of an image")              \
   X(surviving_disks, seventh,                                                                      \
     "The records of instances, volumes and replicas outlive the replacement of their member")      \
+  X(planned_stops, seventh,                                                                        \
+    "Planned stops and suspensions are recorded with a lease, and end after a set time")           \
+  X(surrendered_instances, seventh,                                                                \
+    "An instance fails over from a member that is online, but cannot run the instance")            \
   X(event_hubs, seventh, "Members publish events, and event hubs relay them")
 // clang-format on
 

@@ -16,11 +16,13 @@
 #include "actors/workflows/instances/delivery.hpp"
 #include "actors/workflows/instances/stored_backups.hpp"
 #include "actors/workflows/instances/sync_moves.hpp"
+#include "actors/workflows/members/host_monitor.hpp"
 #include "actors/workflows/members/job_warnings.hpp"
 #include "actors/workflows/members/lost_members.hpp"
 #include "actors/workflows/members/member_return.hpp"
 #include "actors/workflows/members/pending_failovers.hpp"
 #include "actors/workflows/members/rebalancing.hpp"
+#include "actors/workflows/members/stranded_instances.hpp"
 #include "actors/workflows/recovery/rollback_resolver.hpp"
 #include "actors/workflows/staging_directory.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
@@ -377,7 +379,8 @@ void daemon::ready() {
                         failover::make_protection_monitor, drills::make_drill_schedule,
                         maintenance::make_plan_runner, workflows::make_job_warnings,
                         workflows::make_pending_failovers, workflows::make_rollback_resolver,
-                        workflows::make_unlisted_files_warning})
+                        workflows::make_unlisted_files_warning, workflows::make_host_monitor,
+                        workflows::make_stranded_instance_rescue})
     reconcile::run_periodically(controller_tasks_, of(*work_, stop_member));
   controllers_.push_back(caf::actor_cast<caf::actor>(healer_));
   has_controllers_ = true;
@@ -422,7 +425,7 @@ void daemon::stop() {
   caf::anon_send_exit(refresher_, caf::exit_reason::user_shutdown);
   drills::end_drills();
   if (audit_) audit_->close();
-  if (fence_) fence_->stand_down();
+  if (fence_ && !has_ended_instances_) record_daemon_stop();
   if (node_ && !has_ended_instances_) node_->hand_over();  // else it was done
   if (guests_) guests_->stop();
   if (front_) front_->stop();

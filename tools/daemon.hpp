@@ -87,6 +87,9 @@ private:
   status give_to_group(const std::string& path) const;
   /// @param only if not null, other instances keep running
   status end_instances(const std::set<object_id>* only = nullptr);
+  void record_daemon_stop();
+  /// Once no instance runs on this member, syncs the replicas a last time, and records the stop.
+  status record_instances_stop();
   void add_outage_call_handlers();
   status prepare_cluster_shutdown();
   void finish_shutdown_without(member_id coordinator);
@@ -125,6 +128,8 @@ private:
   storage::change_signal rows_;
   std::unique_ptr<http::listeners> addresses_;
   std::atomic<bool> has_ended_instances_{false};
+  std::atomic<bool> has_awaited_starts_{false};
+  std::atomic<bool> has_tried_stop_record_{false};
   std::atomic<bool> is_ready_{false};
   std::atomic<bool> has_booted_{false};                  ///< what is to run has been decided
   std::chrono::steady_clock::time_point ready_since_{};  ///< written before `is_ready_`

@@ -1,14 +1,19 @@
 #include "actors/fence/fence.hpp"
 
 #include "actors/fence/lease.hpp"
+#include "actors/fence/previous_run.hpp"
 #include "actors/fence/watchdog_settings.hpp"
 #include "actors/host/process/box_client.hpp"
 #include "actors/host/process/process.hpp"
+#include "actors/state/planned_stops.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "schemas/features.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/replica_policy.hpp"
 #include "schemas/witnesses.hpp"
 #include "storage/threads/waits.hpp"
 
@@ -27,17 +32,27 @@ std::uint64_t number_at(const string_map& config, const char* key) {
   return units::number(value_in(config, key), threshold_s_max * 1000).value_or(0);
 }
 
+/// A suspension that has an end extends the lease. Any other suspension ends the lease.
 std::uint64_t wanted_lease(const state_view& s) {
   const auto c = s.only<cluster>();
-  if (!c || !c->enabled || is_failover_suspended(s)) return 0;
-  return lease_ms(number_at(s.only<server_config>().value_or(server_config{}).config,
-                            "cluster.healing_threshold"));
+  if (!c || !c->enabled || (is_failover_suspended(s) && !suspension_end_ms(s))) return 0;
+  return lease_ms(threshold_s(s));
+}
+
+member own_record(const acting_member& me) {
+  return me.view->row<member>({}, {me.self.value}).value_or(member{});
 }
 
 std::uint64_t noted_lease(const acting_member& me) {
-  const auto own = me.view->row<member>({}, {me.self.value});
-  return own ? number_at(own->own_config, lease_key) : 0;
+  return number_at(own_record(me).own_config, lease_key);
 }
+
+std::uint64_t suspension_left_ms(const state_view& s) {
+  const auto ends_at_ms = suspension_end_ms(s).value_or(0);
+  return ends_at_ms - std::min(ends_at_ms, wall_ms());
+}
+
+std::string lease_text(std::uint64_t ms) { return ms == 0 ? "" : std::to_string(ms); }
 
 /// Returns the names of this member's protected instances that are meant to run.
 std::string protected_names(const acting_member& me) {
@@ -129,7 +144,7 @@ void fence::configure_watchdog(const acting_member& me) {
 status fence::renew(const acting_member& me, std::uint64_t lease_ms) {
   const auto asked = boot_clock_ms();
   const auto fresh = with_.readable();
-  if (fresh) set_until(asked + lease_ms);
+  if (fresh) set_until(std::max(asked + lease_ms, extended_until_ms_));
   if (!fresh && board_->until_ms() == 0 && noted_lease(me) != 0) set_until(1);
   ensure_guard();
   return fresh;
@@ -172,11 +187,74 @@ std::vector<instance> fence::update_guarded(member_id self) {
   return mismatched;
 }
 
+status fence::write_own_keys(member_id self, string_map changes) {
+  return with_.write(set_config{{}, {}, self, std::move(changes)});
+}
+
 status fence::note_lease(member_id self, std::uint64_t lease_ms) {
-  set_config change;
-  change.own_of = self;
-  change.own_changes[lease_key] = lease_ms == 0 ? "" : std::to_string(lease_ms);
-  return with_.write(std::move(change));
+  return write_own_keys(self, {{lease_key, lease_text(lease_ms)}});
+}
+
+/// The guard's deadline must fit the old record and the new record for as long as the outcome of
+/// the write is unknown, so the deadline is lowered first and raised last.
+status fence::extend_lease(const acting_member& me, std::uint64_t length_ms, string_map with_keys) {
+  const auto until_ms = boot_clock_ms() + length_ms;
+  extended_for_.reset();
+  extended_until_ms_ = 0;
+  set_until(std::min(board_->until_ms(), until_ms));
+  with_keys.merge(keys_of(lease_extension{length_ms, wall_ms()}));
+  MUSTER_TRY(write_own_keys(me.self, std::move(with_keys)));
+  extended_until_ms_ = until_ms;
+  set_until(until_ms);
+  ensure_guard();
+  return ok();
+}
+
+status fence::give_up_lease(member_id self, string_map with_keys) {
+  with_keys[lease_key] = "";
+  MUSTER_TRY(write_own_keys(self, std::move(with_keys)));
+  if (is_armed()) release_guard();
+  return ok();
+}
+
+/// Extends the lease beyond the end of a new suspension. After a suspension, the next renewal
+/// shortens the lease.
+void fence::follow_suspension(const acting_member& me, std::uint64_t lease_ms) {
+  const auto ends_at_ms = suspension_end_ms(*me.view);
+  if (ends_at_ms == extended_for_) return;
+  extended_for_.reset();
+  extended_until_ms_ = 0;
+  if (ends_at_ms && extend_lease(me, suspension_left_ms(*me.view) + lease_ms, {}))
+    extended_for_ = ends_at_ms;  // otherwise the next pass tries again
+}
+
+/// Erases the records of the previous stop and of an extension that the guard no longer has.
+void fence::erase_ended_records(const acting_member& me) {
+  const auto own = own_record(me).own_config;
+  string_map changes;
+  for (const auto* key : {stop_key, unsynced_key})
+    if (own.contains(key)) changes[key] = "";
+  if (own.contains(extension_key) && extended_until_ms_ == 0) changes[extension_key] = "";
+  if (!changes.empty())
+    ignore_error(write_own_keys(me.self, std::move(changes)), "the next pass tries again");
+}
+
+/// Maintains the time that the next run of the daemon reads with `previous_run_end_ms`. While
+/// failover is off or suspended, instances run without a quorum, so the time proves nothing.
+void fence::note_alive(const acting_member& me) {
+  previous_run_end_ms(with_.data_dir);
+  const bool has_leases = wanted_lease(*me.view) != 0 && !is_failover_suspended(*me.view);
+  if ((!has_leases && !guard_board::exists_in(with_.data_dir)) || !open()) return;
+  if (has_leases || board_->alive_at_ms() != 0) board_->set_alive_at(has_leases ? wall_ms() : 0);
+}
+
+/// Keeps the guard from stopping instances that no other member would recreate.
+void fence::unguard_recreated(const acting_member& me) {
+  const std::lock_guard guard(lock_);
+  auto guarded = board_->containers();
+  for (const auto& i : me.view->referring<instance>(by_id(table::member, me.self)))
+    if (replica_policy_of(*me.view, i).healing == "recreate") guarded.erase(i.head.id);
+  board_->keep_only(guarded);
 }
 
 /// Logs that the lease has expired or is back. The history gets the fence once a quorum is back.
@@ -233,6 +311,7 @@ void fence::disarm_unneeded_guard() {
 milliseconds fence::turn() {
   if (stands_down_) return idle;
   const auto me = with_.acting();
+  if (me) note_alive(*me);
   if (!me || is_witness(*me->view, me->self)) return idle;
   const auto wanted = wanted_lease(*me->view);
   const auto noted = noted_lease(*me);
@@ -242,6 +321,9 @@ milliseconds fence::turn() {
           .ok();  // or at the next look
 
     disarm_unneeded_guard();
+    extended_for_.reset();
+    extended_until_ms_ = 0;
+    if (!is_armed()) erase_ended_records(*me);
     return idle;
   }
   if (auto opened = open(); !opened) {
@@ -250,6 +332,7 @@ milliseconds fence::turn() {
   }
   const auto lease = wanted == 0 || noted == 0 ? std::max(wanted, noted) : std::min(wanted, noted);
   report_earlier_fence(*me);
+  follow_suspension(*me, lease);
   const auto renewed = renew(*me, lease);
   report_lease(*me, boot_clock_ms() >= board_->until_ms());
   // A guard that was killed must be replaced before the watchdog's timeout. A newly protected
@@ -258,6 +341,7 @@ milliseconds fence::turn() {
   if (!renewed) return std::min(milliseconds(lease / 16), longest());
   configure_watchdog(*me);
   mark(*me);
+  erase_ended_records(*me);
   // A write that fails is repeated at the next look.
   if (wanted != noted && note_lease(me->self, wanted) && wanted == 0) disarm_unneeded_guard();
   return std::min(milliseconds(lease / 4), longest());
@@ -273,6 +357,16 @@ milliseconds fence::look() {
 }
 
 status fence::admit(const state_view& s, const instance& i) {
+  // The record of a planned stop would delay the instance's failover, and would hide its loss.
+  const auto has_stop_record = [&](const state_view& in) {
+    return in.row<member>({}, {i.owner.value}).value_or(member{}).own_config.contains(stop_key);
+  };
+  if ((!i.holders.empty() || wants_healing(s, i)) && has_stop_record(s)) {
+    (void)look();
+    if (const auto me = with_.acting(); !me || has_stop_record(*me->view))
+      return fail(errc::unavailable,
+                  "this member is shutting down, or has not reached a quorum since its last stop");
+  }
   if ((!wants_healing(s, i) && !is_fencing_confirmed(i)) || wanted_lease(s) == 0) return ok();
   if (auto opened = open(); !opened) return opened;
   {
@@ -280,6 +374,7 @@ status fence::admit(const state_view& s, const instance& i) {
     guarded_at_ = {};
     if (auto added = board_->add(i.head.id); !added) return added;
   }
+  if (stands_down_) return fail(errc::unavailable, "this member is shutting down");
   // The guard may have been killed, or the actor may be starting it for the first lease.
   if (boot_clock_ms() >= board_->until_ms() || !board_->has_guard()) (void)look();
   if (boot_clock_ms() < board_->until_ms() && board_->has_guard()) return ok();
@@ -288,16 +383,62 @@ status fence::admit(const state_view& s, const instance& i) {
               "with a quorum, so another member may be starting it");
 }
 
-void fence::stand_down() {
+status fence::stand_down() {
   stands_down_ = true;
-  const auto one = lock_turn();  // no look notes a lease again behind this
-  if (!one)
-    return log_line(log_part::instances, log_level::error,
-                    "Failed to give up this member's lease: " + one.error().detail);
+  const auto one = lock_turn();  // no pass renews the lease after this
+  MUSTER_TRY(one);
   const auto me = with_.acting();
-  if (!me || (noted_lease(*me) == 0 && !is_armed())) return;
-  if (!note_lease(me->self, 0)) return;  // it may be lost for the others: the guard stays
+  if (!me || has_stood_down_ || (noted_lease(*me) == 0 && !is_armed())) return ok();
+  const auto& s = *me->view;
+  const bool recreates = may_recreate_without_loss_of_member(s);
+  auto record = keys_of(planned_stop{
+      recreates ? stop_kind::daemon : stop_kind::daemon_without_recreation, wall_ms()});
+  const auto grace = grace_s(s);
+  const auto lease = wanted_lease(s);
+  if (!supports(s, feature::planned_stops)) {
+    MUSTER_TRY(give_up_lease(me->self, {}));
+  } else if (!grace || lease == 0) {
+    MUSTER_TRY(give_up_lease(me->self, std::move(record)));
+  } else {
+    MUSTER_TRY(open());
+    update_guarded(me->self);
+    const auto length_ms = std::max(lease_ms(*grace), suspension_left_ms(s) + lease);
+    MUSTER_TRY(extend_lease(*me, length_ms, std::move(record)));
+    if (!recreates) unguard_recreated(*me);
+    if (board_->containers().empty()) release_guard();
+  }
+  has_stood_down_ = true;
+  return ok();
+}
+
+status fence::record_stopped_instances(const std::set<object_id>& unsynced) {
+  MUSTER_ENSURE(stands_down_, "no instance starts after the record");
+  const auto one = lock_turn();
+  MUSTER_TRY(one);
+  const auto me = with_.acting();
+  if (!me || !supports(*me->view, feature::planned_stops)) return ok();
+  // Nothing is left to fence, whether or not the record is written.
   if (is_armed()) release_guard();
+  auto record = keys_of(planned_stop{stop_kind::instances, wall_ms(), unsynced});
+  record[extension_key] = "";
+  record[lease_key] = lease_text(wanted_lease(*me->view));
+  MUSTER_TRY(write_own_keys(me->self, std::move(record)));
+  has_stood_down_ = true;
+  return ok();
+}
+
+status fence::check_suspended() {
+  const auto one = lock_turn();
+  MUSTER_TRY(one);
+  turn();
+  const auto me = with_.acting();
+  if (!is_armed()) return ok();
+  if (!me || !extended_for_ || extended_for_ != suspension_end_ms(*me->view))
+    return fail(errc::unavailable, "the member has not changed its lease: repeat the command");
+  if (suspension_left_ms(*me->view) == 0)
+    return fail(errc::refused,
+                "the member's clock is past the end of the suspension: set the clock");
+  return ok();
 }
 
 bool fence::has_expired_lease() { return is_armed() && boot_clock_ms() >= board_->until_ms(); }

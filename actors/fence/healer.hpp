@@ -9,14 +9,15 @@
 #include <chrono>
 #include <functional>
 #include <map>
-#include <optional>
 
 namespace muster::fence {
 
 struct healer_state {
   silence_watch watch;
-  /// The member being failed over; only one is handled at a time.
-  std::optional<member_id> in_progress;
+  std::size_t in_progress = 0;  ///< the number of failovers that have not ended
+  /// While a failover is in progress, no other failover begins before this time.
+  std::chrono::steady_clock::time_point next_start{};
+  /// For each member, the earliest time of its next failover.
   std::map<member_id, std::chrono::steady_clock::time_point> not_before;
   /// For each member, the start of the last silence for which a failover was prepared.
   std::map<member_id, std::uint64_t> prepared_for;

@@ -28,8 +28,10 @@ std::vector<member_id> silence_watch::lost(std::uint64_t now_ms, bool leads,
 }
 
 std::uint64_t silence_watch::lost_at_ms(const heard& m, std::uint64_t threshold_ms) const {
-  const auto least = m.last_ms == 0 ? std::max(threshold_ms, unheard_ms) : threshold_ms;
-  return std::max(m.last_ms, since_ms_) + std::max(least, silence_ms(m.lease_ms));
+  const auto boot_ms = m.grace_ms == 0 ? unheard_ms : std::min(m.grace_ms, unheard_ms);
+  const auto least = m.last_ms == 0 ? std::max(threshold_ms, boot_ms) : threshold_ms;
+  return std::max({std::max(m.last_ms, since_ms_) + std::max(least, silence_ms(m.lease_ms)),
+                   m.extension_end_ms(), m.stop_seen_ms + m.grace_ms});
 }
 
 }  // namespace muster::fence

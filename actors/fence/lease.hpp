@@ -24,6 +24,17 @@ struct heard {
   member_id id;
   std::uint64_t last_ms = 0;   ///< as `now_ms`; 0: never since this process began
   std::uint64_t lease_ms = 0;  ///< the longest it may hold; 0: none, its containers run on
+  /// A lease that the member has taken once, and when this process first saw its record; 0: none.
+  std::uint64_t extension_ms = 0;
+  std::uint64_t extension_seen_ms = 0;
+  /// The grace time of a planned stop, and when this process first saw its record; 0: none.
+  std::uint64_t grace_ms = 0;
+  std::uint64_t stop_seen_ms = 0;
+
+  /// Returns when the extension is certainly over.
+  [[nodiscard]] std::uint64_t extension_end_ms() const {
+    return extension_ms == 0 ? 0 : extension_seen_ms + silence_ms(extension_ms);
+  }
 };
 
 /// After a whole cluster was off, some servers boot later than others: one that nobody has heard

@@ -32,6 +32,15 @@ namespace {
 
 constexpr const char* restart_task = "keep the instance running";
 
+/// Returns whether an instance that has exited is restarted. After too many restarts, an instance
+/// that `must_run` goes on with growing pauses, and any other instance stays stopped.
+bool plan_restart(memory& known, std::uint64_t now_ms, bool must_run) {
+  const bool is_pausing = must_run && known.rests_until_ms != 0 && !is_steady(known, now_ms);
+  if (!is_pausing && may_restart(known, now_ms)) return true;
+  if (must_run) note_pause(known, now_ms);
+  return must_run;
+}
+
 class corrector {
 public:
   corrector(const instances_settings& with, const correction& what)
@@ -109,8 +118,9 @@ private:
     if (crashed) with_.log("instance " + row.name + " has crashed: " + cause);
     const bool restarts =
         units::flag(value_in(config, "boot.autorestart")).value_or(crashed && is_protected);
-    if (me && is_application(row.config) ? schedule_restart(with_, *me, row, known, what_.now_ms)
-                                         : restarts && may_restart(known, what_.now_ms)) {
+    if (me && is_application(row.config)
+            ? schedule_restart(with_, *me, row, known, what_.now_ms)
+            : restarts && plan_restart(known, what_.now_ms, crashed && is_protected)) {
       if (me && crashed) record_restarted_crash(*me->view, row, cause);
       if (known.rests_until_ms <= what_.now_ms) order(orders::start{});
       return;

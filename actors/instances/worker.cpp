@@ -105,9 +105,13 @@ public:
     if (auto wanted = want(power::running); !wanted) return wanted;
     auto started = begin();
     if (!started) {
+      // After a move or an evacuation, the start is repeated once that operation has ended.
+      const bool is_to_run = move_state_of(row_).is_meant_to_run();
+      const auto resume = is_to_run && row_.resume == power::stopped ? power::running : row_.resume;
       if (!was_wanted)
-        warn_on_error(want(power::stopped), "Failed to withdraw the start of instance " +
-                                                row_.name + ", which may start later");
+        warn_on_error(want(power::stopped, resume), "Failed to withdraw the start of instance " +
+                                                        row_.name + ", which may start later");
+      if (is_to_run) warn_of_failed_start(started.error());
       return started;
     }
     settle();

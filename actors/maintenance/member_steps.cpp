@@ -3,10 +3,13 @@
 #include "actors/host/process/detached_command.hpp"
 #include "actors/maintenance/boot_marks.hpp"
 #include "actors/maintenance/readiness.hpp"
+#include "actors/state/spreads/warnings.hpp"
+#include "actors/workflows/failover/host_checks.hpp"
 #include "actors/workflows/members/evacuation.hpp"
 #include "actors/workflows/members/restoration.hpp"
 #include "actors/workflows/rollouts/replica_spreading.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/witnesses.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/instances/container_files.hpp"
@@ -33,9 +36,56 @@ failure command_failure(const host::detached_command& command,
                                  ". Its output is in " + command.log_path());
 }
 
+std::set<member_id> members_down(const state_view& s) {
+  std::set<member_id> all;
+  for (const auto& m : s.all<member>())
+    if (is_lost(m) || s.row<member_standing>({}, m.head.id).value_or(member_standing{}).is_offline)
+      all.insert(m.id());
+  return all;
+}
+
+/// Adds the host checks to `check_healthy`. They do not apply before the command, which may be the
+/// repair.
+status check_can_host(const workflows::context& ctx, const state_view& s, const member& me) {
+  MUSTER_TRY(check_healthy(ctx, s, me));
+  if (const auto defect = me.is_witness ? std::nullopt : failover::find_host_defect())
+    return fail(errc::busy, "the member cannot start instances: " + defect->text);
+  // The other members decide by the warning, which outlasts the defect by a few seconds.
+  if (state::is_raised(s, warning_type::host_defective, me.id(), key_of(me)))
+    return fail(errc::busy, "the member cannot start instances");
+  return ok();
+}
+
 }  // namespace
 
-status member_steps::check(const state_view& s, const member& me, maintenance_turn& turn) const {
+status member_steps::check_no_new_outage(const state_view& s, const maintenance_plan& plan) {
+  const auto down = members_down(s);
+  if (!down_before_) down_before_ = down;
+  for (const auto id : down)
+    if (id != plan.turn.on && !down_before_->contains(id))
+      return fail(errc::conflict, s.row<member>({}, {id.value}).value_or(member{}).name +
+                                      " has gone offline, so this member is not rebooted");
+  return ok();
+}
+
+void member_steps::give_back(const state_view& s, maintenance_plan& plan) {
+  const auto me = s.row<member>({}, {plan.turn.on.value}).value_or(member{});
+  if (is_lost(me) || (me.state != member_state::created && me.state != member_state::evacuated) ||
+      host::detached_command(ctx_.server().data_dir() + paths::maintenance,
+                             label_of(maintenance_step::command), attempt_of(plan))
+          .is_running() ||
+      !check_can_host(ctx_, s, me))
+    return;
+  const bool is_restored =
+      me.state == member_state::created && (plan.turn.step >= maintenance_step::restore ||
+                                            workflows::instances_to_restore(s, me.id()).empty());
+  if (is_restored || workflows::restore(ctx_, rpc::internal_caller("maintenance"), me, false))
+    plan.turn.evacuates = false;  // a resumed plan evacuates the member again if it has to
+}
+
+status member_steps::check(const state_view& s, const member& me, maintenance_turn& turn) {
+  down_before_ = members_down(s);
+  restored_in_.clear();
   if (is_lost(me)) return fail(errc::busy, "the member is returning to service");
   MUSTER_TRY(check_healthy(ctx_, s, me));
   MUSTER_TRY(check_can_spare(ctx_, s, me));
@@ -59,12 +109,18 @@ status member_steps::change_state(const state_view& s, const member& me,
   // After a restart, member_return.cpp continues the evacuation or the restore.
   if (is_lost(me) || me.state == member_state::evacuating || me.state == member_state::restoring)
     return moving;
-  if (me.state == (evacuates ? member_state::evacuated : member_state::created)) return ok();
+  // A failover may have returned the member to service without its instances.
+  if (evacuates
+          ? me.state == member_state::evacuated
+          : me.state == member_state::created &&
+                (restored_in_ == plan.uuid || workflows::instances_to_restore(s, me.id()).empty()))
+    return ok();
   const auto by = rpc::internal_caller("maintenance");
   const auto begun =
       evacuates ? workflows::evacuate(ctx_, by, me, hosting_members(s).size() == 1 ? "stop" : "")
                 : workflows::restore(ctx_, by, me, false);
   if (!begun) return fail(errc::busy, begun.error().detail);
+  if (!evacuates) restored_in_ = plan.uuid;
   operation_ = begun->uuid;
   operation_run_ = attempt_of(plan);
   return moving;
@@ -112,6 +168,8 @@ status member_steps::advance(const state_view& s, maintenance_plan& plan) {
   const bool disrupts =
       plan.turn.step == maintenance_step::command ||
       (plan.turn.step == maintenance_step::reboot && plan.turn.boot == instances::current_boot());
+  if (disrupts || plan.turn.step == maintenance_step::evacuate)
+    MUSTER_TRY(check_no_new_outage(s, plan));
   if (disrupts && !me.is_witness && me.state != member_state::evacuated) {
     plan.turn.step = maintenance_step::check;
     operation_run_.clear();
@@ -129,7 +187,7 @@ status member_steps::advance(const state_view& s, maintenance_plan& plan) {
     case maintenance_step::reboot:
       return reboot(me, plan);
     case maintenance_step::health:
-      return check_healthy(ctx_, s, me);
+      return check_can_host(ctx_, s, me);
     case maintenance_step::replicas:
       break;
   }

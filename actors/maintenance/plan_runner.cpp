@@ -2,6 +2,7 @@
 
 #include "actors/maintenance/member_steps.hpp"
 #include "actors/maintenance/plan_changes.hpp"
+#include "actors/maintenance/planned_outages.hpp"
 #include "actors/reconcile/member_tasks.hpp"
 
 namespace muster::maintenance {
@@ -17,8 +18,10 @@ public:
     const auto self = ctx_.server().self();
     const auto known = ctx_.server().local_view()->only<maintenance_plan>();
     const bool leads = known && workflows::is_leader_with_quorum(ctx_);
+    if (known && known->state == maintenance_state::failed) steps_.accept_outages();
     if (!leads || !known->works_on(known->turn.on)) timed_turn_ = {};
-    if (!known || known->has_ended() || !(leads || known->works_on(self)) ||
+    if (!known || known->has_ended() ||
+        !(leads || known->works_on(self) || has_failed_on(*known, self)) ||
         !ctx_.server().wait_readable())
       return false;
     const auto me = ctx_.server().acting();
@@ -26,10 +29,16 @@ public:
     if (!plan) return false;
     auto next = leads ? supervised(*me->view, *plan) : *plan;
     if (next == *plan && plan->works_on(self)) next = advanced(*me->view, *plan);
+    if (has_failed_on(*plan, self)) steps_.give_back(*me->view, next);
     return next != *plan && reconcile::commit(ctx_.server(), store_progress{next});
   }
 
 private:
+  /// Returns whether the plan has failed after it has begun to evacuate the member.
+  static bool has_failed_on(const maintenance_plan& plan, member_id id) {
+    return plan.state == maintenance_state::failed && plan.turn.on == id && plan.turn.evacuates;
+  }
+
   maintenance_plan supervised(const state_view& s, maintenance_plan plan) {
     if (!s.row<member>({}, {plan.turn.on.value}))
       return plan.state == maintenance_state::running
@@ -55,7 +64,8 @@ private:
       plan.message = done.error().detail;
       return plan;
     }
-    ++plan.turn.attempt;
+    if (done.error().code != errc::conflict || plan.turn.step != maintenance_step::command)
+      ++plan.turn.attempt;
     return with_failure(s, plan, done.error().detail);
   }
 
@@ -69,7 +79,8 @@ private:
 
 workflows::periodic_settings make_plan_runner(const workflows::context& ctx,
                                               raft::stop_member stop) {
-  const auto reconcile = [runner = std::make_shared<plan_runner>(ctx)] {
+  const auto reconcile = [&ctx, runner = std::make_shared<plan_runner>(ctx)] {
+    end_expired_suspension(ctx);
     return std::chrono::milliseconds(runner->reconcile() ? 100 : 1000);
   };
   return {"maintenance", reconcile, std::move(stop)};

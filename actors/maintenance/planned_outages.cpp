@@ -5,6 +5,9 @@
 #include "actors/maintenance/calls.hpp"
 #include "actors/rpc/parallel.hpp"
 #include "actors/state/healing_conditions.hpp"
+#include "actors/state/planned_stops.hpp"
+#include "actors/workflows/members/healing.hpp"
+#include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
 #include "storage/threads/shared_map.hpp"
 
@@ -67,11 +70,49 @@ std::vector<calls::stop_instances> stops_in_order(const state_view& s) {
   return stops;
 }
 
+set_config end_of_suspension() {
+  return {{{fence::suspended_key, ""}, {fence::suspended_until_key, ""}}, {}};
+}
+
 }  // namespace
 
+result<std::vector<std::string>> resume_failover(const workflows::context& ctx,
+                                                 const rpc::caller& by) {
+  MUSTER_TRY(ctx.submit(by, end_of_suspension()));
+  const auto s = ctx.server().local_view();
+  const auto online = ctx.online();
+  std::vector<std::string> notes;
+  for (const auto& m : s->all<member>()) {
+    if (online.contains(m.id()) || !workflows::is_healable(*s, m)) continue;
+    const auto extension = fence::extension_of(m);
+    if (fence::longest_lease_ms(m) == 0)
+      notes.push_back(m.name + " is silent, and its instances do not fail over. Make sure that " +
+                      m.name + " is off, and run: incus cluster evacuate " + m.name +
+                      " --action heal");
+    else if (extension)
+      notes.push_back(m.name + " is silent, and may run its instances until about " +
+                      fence::utc_time_text(extension->at_ms + extension->length_ms) +
+                      ". They fail over after that time. If " + m.name +
+                      " is off, run: muster replica promote INSTANCE --member-is-off");
+  }
+  return notes;
+}
+
+void end_expired_suspension(const workflows::context& ctx) {
+  const auto s = ctx.server().local_view();
+  const auto end_ms = fence::suspension_end_ms(*s);
+  if (!end_ms || wall_ms() < *end_ms || !workflows::is_leader_with_quorum(ctx)) return;
+  auto change = end_of_suspension();
+  change.expected = s->only<server_config>().value_or(server_config{}).head.modified;
+  if (ctx.submit(rpc::internal_caller("failover"), std::move(change)))  // else at the next call
+    ctx.log("info", "The suspension of failover has ended");
+}
+
 status suspend_failover(const workflows::context& ctx, const rpc::handlers& local,
-                        const rpc::caller& by) {
-  MUSTER_TRY(ctx.submit(by, set_config{{{fence::suspended_key, "true"}}, {}}));
+                        const rpc::caller& by, std::optional<std::uint64_t> end_ms) {
+  string_map changes{{fence::suspended_key, "true"}};
+  if (end_ms) changes[fence::suspended_until_key] = std::to_string(*end_ms / 1000);
+  MUSTER_TRY(ctx.submit(by, set_config{changes, {}}));
   member_calls members(ctx, local, by);
   members.send(ctx.server().local_view()->all<member>(), calls::confirm_suspension{},
                std::chrono::seconds(30));

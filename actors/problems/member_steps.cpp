@@ -1,6 +1,7 @@
 #include "actors/problems/member_steps.hpp"
 
 #include "actors/state/healing_conditions.hpp"
+#include "actors/state/planned_stops.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/box/container_name.hpp"
 #include "schemas/expanded.hpp"
@@ -32,6 +33,20 @@ void add_promotion_steps(const state_view& s, problem& p, const std::string& tex
   for (const auto& i : s.referring<instance>(by_id(table::member, p.is.location)))
     if (i.owner == p.is.location && !i.holders.empty() && ++promotions <= promotions_max)
       p.steps.push_back({text, "muster replica promote " + arguments_for(s, i)});
+}
+
+/// Says what muster does about the protected instances of a member that does not count as lost.
+std::string deferred_failover_text(const state_view& s, const member& down) {
+  const auto stop = fence::planned_stop_of(down);
+  const auto grace_s = fence::grace_s(s);
+  if (stop && grace_s && fence::longest_lease_ms(down) != 0 && !fence::is_failover_suspended(s))
+    return "The member was stopped in order. muster fails its protected instances over unless the "
+           "member is back by about " +
+           fence::utc_time_text(stop->at_ms +
+                                std::max(1000 * *grace_s, fence::longest_run_ms(down))) +
+           ".";
+  return "muster does not fail the member's instances over: the member was stopped in order, or "
+         "failover is off or was suspended.";
 }
 
 void add_rejoin_steps(const state_view& s, problem& p) {
@@ -81,7 +96,8 @@ bool is_expected_down(const state_view& s, const member& m) {
 
 bool will_fail_over(const state_view& s, const member& down) {
   return is_lost(down) || down.state == member_state::returned ||
-         (!value_in(down.own_config, fence::lease_key).empty() && !fence::is_failover_suspended(s));
+         (!value_in(down.own_config, fence::lease_key).empty() &&
+          !fence::is_failover_suspended(s) && !fence::planned_stop_of(down));
 }
 
 problem member_down_problem(const state_view& s, const member& down, const problem* explanation,
@@ -109,9 +125,7 @@ problem member_down_problem(const state_view& s, const member& down, const probl
                               [&](const instance& i) {
                                 return i.owner == down.id() && fence::wants_healing(s, i);
                               }))
-        p.action =
-            "muster does not fail the member's instances over: the member was stopped in order, or "
-            "failover is off or was suspended.";
+        p.action = deferred_failover_text(s, down);
       add_promotion_steps(
           s, p, "To run an instance from its replica, make sure that " + name + " is off, and run");
     }

@@ -2,6 +2,7 @@
 
 #include "actors/problems/member_steps.hpp"
 #include "actors/state/healing_conditions.hpp"
+#include "actors/state/planned_stops.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/vault_plan.hpp"
 
@@ -34,7 +35,9 @@ public:
     if (!seen_.has_quorum) add_lost_quorum();
     for (const auto& m : seen_.members) add_membership(m);
     for (const auto& m : seen_.members) add_host(m);
-    if (fence::is_failover_suspended(s_)) add({kind::failover_suspended}, "Failover is suspended");
+    if (const auto end_ms = fence::suspension_end_ms(s_); fence::is_failover_suspended(s_))
+      add({kind::failover_suspended},
+          "Failover is suspended" + (end_ms ? " until " + fence::utc_time_text(*end_ms) : ""));
     for (const auto& m : seen_.members) add_late_replicas(m);
     for (const auto& v : s_.all<vault>()) add_vault(v);
     if (const auto days = seen_.certificate_days; days < expiry_notice_days)

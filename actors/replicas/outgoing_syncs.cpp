@@ -314,9 +314,9 @@ void run_scheduled_sync(const context& ctx, const row_key& of, member_id to) {
   prune_store(ctx, of);
 }
 
-status sync_now(const context& ctx, const row_key& of, std::optional<member_id> only,
-                bool is_full) {
-  const auto deadline = clock::now() + limits::order_time_max;
+status sync_now(const context& ctx, const row_key& of, std::optional<member_id> only, bool is_full,
+                clock::time_point until) {
+  const auto deadline = std::min(until, clock::now() + limits::order_time_max);
   const auto s = ctx.server().local_view();
   const auto row = s->row<instance>(of.project, of.id);
   if (!row) return fail(errc::not_found, "Instance not found");

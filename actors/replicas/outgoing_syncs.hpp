@@ -14,7 +14,7 @@ void run_scheduled_sync(const context& ctx, const row_key& of, member_id to);
 /// or the reason why a sync failed
 /// @param is_full does not rely on the data that a replica has, which repairs a damaged replica
 status sync_now(const context& ctx, const row_key& of, std::optional<member_id> only,
-                bool is_full = false);
+                bool is_full = false, clock::time_point until = clock::time_point::max());
 
 /// Checks that an instance of this member can be synced, which requires that its changed files can
 /// be determined.

@@ -28,22 +28,23 @@ enum rule : std::uint32_t {
   no_kvm,
   lacks_resources,
 };
-constexpr std::array rule_texts{"offline",
-                                "evacuated",
-                                "scheduler.instance=manual",
-                                "scheduler.instance=group",
-                                "not in the group",
-                                "not in a group of the project",
-                                "architecture",
-                                "its storage pool is not available",
-                                "not the target",
-                                "its placement group forbids it",
-                                "too little memory or disk",
-                                "the instance is already there",
-                                "its disk is full",
-                                "cannot run virtual machines",
-                                "no KVM",
-                                "it lacks a volume, a port, a host path or space"};
+constexpr std::array rule_texts{
+    "offline",
+    "evacuated",
+    "scheduler.instance=manual",
+    "scheduler.instance=group",
+    "not in the group",
+    "not in a group of the project",
+    "architecture",
+    "its storage pool is not available",
+    "not the target",
+    "its placement group forbids it",
+    "too little memory or disk",
+    "the instance is already there",
+    "its disk is full",
+    "cannot run virtual machines",
+    "no KVM",
+    "it lacks a volume, a port, a host path or space, or cannot start instances"};
 
 constexpr std::uint32_t bit(rule r) { return 1U << r; }
 

@@ -1,15 +1,24 @@
 #include "actors/state/healing_conditions.hpp"
 
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/expanded.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
+
+#include <algorithm>
 
 namespace muster::fence {
 
 bool wants_healing(const state_view& s, const instance& i) {
   const auto policy = replica_policy_of(s, i);
   const auto& how = policy.healing;
-  if (how == shared_healing) return true;
+  if (how == shared_healing) {
+    const auto pool = root_pool_of(expand(s, i).devices);
+    return std::ranges::all_of(volumes_of(s, i), [&](const attached_volume& v) {
+      return volume_move_obstacle(v, pool).empty();
+    });
+  }
   if (how == "replica") return !i.holders.empty() && policy.obstacle.empty();
   return how == "recreate" && s.all<instance_snapshot>(project_id{i.head.id.value}).empty();
 }

@@ -16,11 +16,13 @@ MUSTER_MESSAGE(workflows::calls::vm_support, VmSupport, (runs_vms, RunsVms), (ha
 MUSTER_MESSAGE(workflows::calls::report_vm_support, ReportVmSupport)
 MUSTER_PART(workflows::calls::replica_fact, (of, Of), (replica, Replica))
 MUSTER_PART(workflows::calls::obstacle_fact, (of, Of), (why, Why))
+MUSTER_PART(workflows::calls::memory_fact, (of, Of), (bytes, Bytes))
 MUSTER_MESSAGE(workflows::calls::host_facts, HostFacts, (has_kvm, HasKvm),
                (memory_total, MemoryTotal), (memory_free, MemoryFree), (silent_ms, SilentMs),
-               (replicas, Replicas), (obstacles, Obstacles))
+               (replicas, Replicas), (obstacles, Obstacles), (caveats, Caveats),
+               (memory_used, MemoryUsed), (since_previous_run_ms, SincePreviousRunMs))
 MUSTER_MESSAGE(workflows::calls::report_facts, ReportFacts, (replicas, Replicas), (starts, Starts),
-               (about_vms, AboutVms), (about_member, AboutMember))
+               (about_vms, AboutVms), (about_member, AboutMember), (running, Running))
 MUSTER_PART(workflows::calls::image_transfer, (fingerprint, Fingerprint), (bytes_here, BytesHere),
             (bytes, Bytes))
 MUSTER_MESSAGE(workflows::calls::image_transfers, ImageTransfers, (member, Member), (all, All))

@@ -55,6 +55,10 @@ struct obstacle_fact {
   object_id of{};
   std::string why{};
 };
+struct memory_fact {
+  object_id of{};
+  std::uint64_t bytes = 0;  ///< without the page cache
+};
 struct host_facts {
   bool has_kvm = false;
   std::uint64_t memory_total = 0;
@@ -62,6 +66,11 @@ struct host_facts {
   std::uint64_t silent_ms = 0;  ///< see `about_member` of the request
   std::vector<replica_fact> replicas{};
   std::vector<obstacle_fact> obstacles{};
+  std::vector<obstacle_fact> caveats{};  ///< the instance would start, but not work completely
+  std::vector<memory_fact> memory_used{};
+  /// How long ago the previous run of the member's daemon ended, at the least; 0 if that is
+  /// unknown.
+  std::uint64_t since_previous_run_ms = 0;
 };
 /// Asks for the facts that failover verdicts and evacuation plans need.
 struct report_facts {
@@ -71,6 +80,7 @@ struct report_facts {
       starts{};  ///< instances for which the member is to check whether it could start them
   bool about_vms = false;
   member_id about_member{};  ///< if set, the reply says how long ago this member was last heard
+  std::vector<object_id> running{};  ///< containers whose memory use the member is to report
 };
 struct image_transfer {
   std::string fingerprint{};

@@ -150,6 +150,12 @@ verdict healing(std::string& value) {
   return std::nullopt;
 }
 
+verdict healing_grace(std::string& value) {
+  const auto n = number(value);
+  if (value == "never" || (n && *n >= 3 && *n <= INT32_MAX)) return std::nullopt;
+  return "Value must be \"never\", or a number of seconds that is at least 3";
+}
+
 verdict voters(std::string& value) {
   const auto n = number(value);
   if (!n) return "Value is not a number";
@@ -282,8 +288,14 @@ constexpr server_key server_table[] = {
     {"cluster.healing_failback", boolean, "bool", acts, harmless, denied,
      "Whether instances that have failed over move back when their member returns to service",
      "false"},
+    {"cluster.healing_grace", healing_grace, "string", acts, harmless, denied,
+     "Seconds after a planned stop of a member until its protected instances fail over, or never. "
+     "Instances with cluster.healing=recreate take part only if this key is set",
+     "900"},
     {"cluster.healing_suspended", boolean, "bool", acts, harmless, denied,
      "Whether fencing and failover are suspended; muster failover sets this key", "false"},
+    {"cluster.healing_suspended_until", integer<0, INT64_MAX>, "integer", acts, harmless, denied,
+     "End of the suspension, in seconds since the epoch; only muster failover sets this key"},
     {"cluster.healing_threshold", healing, "integer", acts, harmless, denied,
      "Seconds without a heartbeat from a member after which its instances with cluster.healing or "
      "in a ceph pool fail over to other members: 0 (never), or at least 3",

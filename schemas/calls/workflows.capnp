@@ -14,9 +14,11 @@ struct VmSupport { runsVms @0 :Bool; hasKvm @1 :Bool; why @2 :Text; lacksPersona
 struct ReportVmSupport { }
 struct ReplicaFact { of @0 :UInt64; replica @1 :Replicas.ReplicaDescription; }
 struct ObstacleFact { of @0 :UInt64; why @1 :Text; }
+struct MemoryFact { of @0 :UInt64; bytes @1 :UInt64; }
 struct HostFacts { hasKvm @0 :Bool; memoryTotal @1 :UInt64; memoryFree @2 :UInt64; silentMs @3 :UInt64; replicas @4 :List(ReplicaFact);
-  obstacles @5 :List(ObstacleFact); }
-struct ReportFacts { replicas @0 :List(UInt64); starts @1 :List(UInt64); aboutVms @2 :Bool; aboutMember @3 :UInt64; }
+  obstacles @5 :List(ObstacleFact); memoryUsed @6 :List(MemoryFact); sincePreviousRunMs @7 :UInt64; caveats @8 :List(ObstacleFact); }
+struct ReportFacts { replicas @0 :List(UInt64); starts @1 :List(UInt64); aboutVms @2 :Bool; aboutMember @3 :UInt64;
+  running @4 :List(UInt64); }
 struct ImageTransfer { fingerprint @0 :Text; bytesHere @1 :UInt64; bytes @2 :UInt64; }
 struct ImageTransfers { member @0 :Text; all @1 :List(ImageTransfer); }
 struct ListImageTransfers { }

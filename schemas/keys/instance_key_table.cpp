@@ -178,7 +178,8 @@ constexpr config_key instance_table[] = {
      "true"},
     {"boot.autorestart", values::flag, acts, harmless, allowed,
      "Whether the instance is restarted when it exits, up to ten times a minute. Application "
-     "containers restart with increasing delays. Without this key, only failed application "
+     "containers and crashed instances with `cluster.healing` go on with increasing delays. "
+     "Without this key, only failed application "
      "containers and crashed instances with `cluster.healing` are restarted",
      "false"},
     {"boot.autostart",

@@ -140,6 +140,22 @@ KIND(maintenance_failed, "Rolling maintenance failed", "",
      "muster has stopped the plan, and takes no further member down.",
      "Remove the cause, and then resume or cancel the plan",
      "muster maintain show")
+KIND(host_defective, "Cluster member cannot start instances", "",
+     degrades, lasting, 0, independent,
+     "muster places no instances on the member. Protected instances that are down there fail over.",
+     "Repair the server. For the details, run this on {member}",
+     "muster doctor")
+KIND(evacuation_overruled, "Evacuated cluster member was returned to service", "",
+     degrades, event, 0, independent,
+     "muster runs instances on the member, because no other member could take them.",
+     "Do not power off {member}. When the other members are back, evacuate the member again, and "
+     "acknowledge the warning",
+     "incus warning acknowledge {uuid}")
+KIND(failback_failed, "Instances did not move back", "",
+     degrades, lasting, 0, independent,
+     "muster leaves the instances on the members to which they have failed over.",
+     "Remove the cause, and then run",
+     "incus cluster restore {member}")
 KIND(key_without_effect, "Server configuration key has no effect", "",
      degrades, lasting, 0, independent,
      "muster stores the key, and does not act on it.",

@@ -93,19 +93,27 @@ BOOST_AUTO_TEST_CASE(each_silence_is_prepared_once_before_the_lease_ends) {
   BOOST_TEST(c.begun.empty());
 }
 
-BOOST_AUTO_TEST_CASE(two_lost_members_are_failed_over_one_at_a_time) {
+BOOST_AUTO_TEST_CASE(failover_that_hangs_does_not_hold_up_a_second_lost_member) {
   healed_cluster c;
-  c.pass(7s, {});
+  c.pass(6s, {});
   BOOST_REQUIRE(c.begun.size() == 1U);
   const auto back = c.taken_back;
+  c.pass(2s, {});
+  BOOST_REQUIRE(c.begun.size() == 2U);
+  BOOST_CHECK(c.begun[0] != c.begun[1]);
+  c.with_instances.erase(c.begun[1]);
+  c.ends(ok());
   c.pass(1s, {});
   // No instances are given back to a lost member during a failover, since the two could race.
   BOOST_TEST(c.taken_back == back);
-  c.with_instances.erase(c.begun[0]);
-  c.ends(ok());
-  c.pass(400ms, {});
-  BOOST_REQUIRE(c.begun.size() == 2U);
-  BOOST_CHECK(c.begun[0] != c.begun[1]);
+}
+
+BOOST_AUTO_TEST_CASE(failover_that_hangs_is_joined_by_another_for_the_remaining_instances) {
+  healed_cluster c;
+  c.pass(30s, {{3}});
+  BOOST_TEST(c.begun.size() == 1U);
+  c.pass(7s, {{3}});
+  BOOST_TEST(c.begun.size() == 2U);
 }
 
 BOOST_AUTO_TEST_CASE(failed_failover_is_retried_after_a_delay) {

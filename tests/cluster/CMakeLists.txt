@@ -32,7 +32,10 @@ set(core_of_volumes Volumes.test_copies_are_whole_wherever_they_go Volumes.test_
 # Features that only CI covers, most of them with one case.
 set(ci backup_transfers bgp certificate fencing history host_devices images large_cluster live_devices memory_pools overlay_network peering
   promotion remake split_images travel uplinks volume_replicas web_images rollbacks surviving_disks former_members procedures
-  log_repair image_repair image_updates unpacked_images)
+  log_repair image_repair image_updates unpacked_images planned_stops stranded_instances maintenance_outages)
+set(core_of_planned_stops Stops.test_instance_runs_without_its_daemon_until_the_grace_time_ends_although_the_guard_gets_sigterm)
+set(core_of_stranded_instances FailedMembers.test_instances_of_a_lost_disk_fail_over_or_wait_as_their_settings_say)
+set(core_of_maintenance_outages Evacuations.test_evacuated_member_is_the_target_of_last_resort)
 set(core_of_log_repair Repair.test_voter_and_leader_repair_each_kind_of_damage_and_keep_their_instance
   Repair.test_voter_without_its_log_does_not_help_to_elect_a_leader_that_lacks_committed_writes)
 set(core_of_image_repair ImageRepair.test_copy_and_refreshes_download_a_lost_file)
@@ -60,7 +63,7 @@ set(core_of_web_images WebImages.test_by_name_and_by_fingerprint)
 
 set(serial crowd failover replicas replicas_in_dir_pools snapshot)  # they measure time, or keep both cores busy
 set(busy data_dir healing joins large_cluster power quorum roles scriptlets security stream_sweep upgrade uplinks)
-set(longest advisories forgotten_replicas forgotten_volumes healing images keep kept lost_moves metacharacters older_files procedures promotion protection recovered_copies remake rollbacks snapshot surviving_disks unseen_failures volumes)  # they begin first
+set(longest planned_stops stranded_instances maintenance_outages advisories forgotten_replicas forgotten_volumes healing images keep kept lost_moves metacharacters older_files procedures promotion protection recovered_copies remake rollbacks snapshot surviving_disks unseen_failures volumes)  # they begin first
 set(with_client forgotten_replicas forgotten_volumes older_files older_voters former_members lost_moves procedures recovered_copies rollbacks surviving_disks certificate network_extensions device_extensions server_extensions files join_values members removal sql stream_sweep uplinks)
 
 file(GLOB tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)

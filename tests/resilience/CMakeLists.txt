@@ -3,7 +3,7 @@ muster_server_test(resilience_drills_test drills_test)
 muster_server_test(resilience_maintenance_test maintenance_test TIER ci CORE_CASES Plans.test_plan_stops_at_a_failed_command_and_resumes_there)
 muster_server_test(resilience_witness_test witness_test TIER ci CORE_CASES Witness.test_a_witness_refuses_objects_and_sets_up_nothing)
 
-set(trials drill_trial maintenance_trial witness_trial shutdown_trial)
+set(trials drill_trial maintenance_trial maintenance_outage_trial witness_trial shutdown_trial)
 foreach(module IN LISTS trials)
   muster_server_test(resilience_${module} ${module} TIER long PROPERTIES TIMEOUT 3600 RUN_SERIAL TRUE FIXTURES_REQUIRED incus_client
     ENVIRONMENT_MODIFICATION PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/tests/chaos)

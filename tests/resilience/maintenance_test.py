@@ -32,7 +32,7 @@ class Plans(unittest.TestCase):
         output = self.begin("[ $(wc -l <runs) != 2 ] || { echo disk on fire; exit 7; }", code=1)
         _, failed = self.runs()
         self.assertRegex(output, f'"command" failed on {failed}: the command exited with code 7(.|\n)*OUTPUT\ndisk on fire')
-        self.assertEqual(self.out_of_service(), [failed])
+        wait_for(lambda: not self.out_of_service(), 60)
         self.assertIn("Rolling maintenance failed", self.c[0].muster("status").stdout)
         self.assertIn("Another maintenance plan", self.begin("true", code=1))
         muster(self.c[0], "maintain", "resume", "--wait")

@@ -53,15 +53,20 @@ class WatchdogTrial(unittest.TestCase):
         self.await_armed()
         wait_for(lambda: "Watchdog" not in self.c[0].muster("status").stdout, 60, 1)
 
-    def test_2_killed_guard_is_replaced_and_orderly_stops_disarm(self):
+    def test_2_killed_guard_is_replaced_and_disarms_only_when_the_lease_is_given_up(self):
         self.await_armed()
         self.guest.run(f"kill -9 {GUARD}; sleep {WATCHDOG_S + 5}")
         self.assertTrue(self.is_armed())
         muster(self.c[0], "failover", "suspend")
-        self.assertFalse(self.is_armed())
+        self.assertTrue(self.is_armed())
+        self.c[0].unix(TIMEOUT_S).done("PATCH", "/1.0", {"config": {"cluster.healing_suspended": "true"}})
+        wait_for(lambda: not self.is_armed(), 60, 1)
         muster(self.c[0], "failover", "resume")
         self.await_armed()
-        self.guest.run(f"kill -9 {GUARD}; systemctl stop muster")
+        self.guest.run(f"kill -9 {GUARD}; systemctl stop muster; sleep {WATCHDOG_S + 5}")
+        self.assertTrue(self.is_armed())
+        self.await_armed()
+        self.guest.run("systemctl stop muster-containers")
         self.assertFalse(self.is_armed())
 
     def test_3_maintenance_reinstalls_the_package_and_reboots_when_the_server_asks(self):

@@ -1,10 +1,12 @@
 #include "actors/workflows/failover/verdict.hpp"
 
-#include "actors/state/healing_conditions.hpp"
 #include "actors/scheduler/wishes.hpp"
+#include "actors/state/healing_conditions.hpp"
+#include "actors/state/planned_stops.hpp"
 #include "actors/state/spreads/pool_health.hpp"
-#include "tests/unit/state_world.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/problems/warning_types.hpp"
+#include "tests/unit/state_world.hpp"
 
 using namespace muster;
 
@@ -68,7 +70,8 @@ struct shared_world : protected_world {
 
   shared_world() {
     pool.driver = "ceph";
-    for (const auto id : known.online) pool.across.parts[id] = {{{"source", "disks"}}, part_state::created, {}, 1};
+    for (const auto id : known.online)
+      pool.across.parts[id] = {{{"source", "disks"}}, part_state::created, {}, 1};
     put(pool, {900});
     volume data;
     data.head.project = row.head.project;
@@ -77,8 +80,9 @@ struct shared_world : protected_world {
     data.owner = row.owner;
     put(data, {902});
     row.config = {{fence::guarded_key, "1"}};
-    row.devices = {{"root", {{"type", "disk"}, {"path", "/"}, {"pool", "default"}}},
-                   {"data", {{"type", "disk"}, {"path", "/mnt"}, {"pool", "default"}, {"source", "data"}}}};
+    row.devices = {
+        {"root", {{"type", "disk"}, {"path", "/"}, {"pool", "default"}}},
+        {"data", {{"type", "disk"}, {"path", "/mnt"}, {"pool", "default"}, {"source", "data"}}}};
     row.holders.clear();
     row.status = instance_status::running;
     put(row, row.head.id);
@@ -87,7 +91,8 @@ struct shared_world : protected_world {
   void check_owner(member_id owner, power wanted) const {
     const auto now = state.row<instance>(row.head.project, row.head.id).value();
     const auto data = state.row<volume>(row.head.project, {902}).value();
-    BOOST_CHECK(now.owner == owner && now.generation == 2 && now.carried == 1 && now.wanted == wanted && now.holders.empty());
+    BOOST_CHECK(now.owner == owner && now.generation == 2 && now.carried == 1 &&
+                now.wanted == wanted && now.holders.empty());
     BOOST_CHECK(data.owner == owner && data.uuid == "data");
   }
 };
@@ -96,7 +101,8 @@ struct shared_world : protected_world {
 
 BOOST_FIXTURE_TEST_SUITE(verdict, protected_world)
 
-BOOST_AUTO_TEST_CASE(newest_replica_is_chosen_and_the_estimated_data_loss_excludes_the_time_since_the_outage) {
+BOOST_AUTO_TEST_CASE(
+    newest_replica_is_chosen_and_the_estimated_data_loss_excludes_the_time_since_the_outage) {
   BOOST_CHECK(judged().is_protected && judged().target == second_member);
   BOOST_TEST(failover::loss_seconds(judged().loss_ms) == 2U);
   BOOST_TEST(judged({.silent_ms = 1000}).loss_ms == 500U);
@@ -155,7 +161,7 @@ BOOST_AUTO_TEST_CASE(failover_uses_the_next_member_if_the_best_member_cannot_sta
       {"it is evacuated",
        [](auto& w) {
          BOOST_REQUIRE(
-             w.apply(turn_member{second_member, member_state::created, member_state::evacuated})
+             w.apply(turn_member{second_member, member_state::created, member_state::evacuating})
                  .done);
        }},
       {"the replica is from before a restore, a rebuild or several moves",
@@ -185,7 +191,8 @@ BOOST_AUTO_TEST_CASE(failover_uses_the_next_member_if_the_best_member_cannot_sta
   }
 }
 
-BOOST_AUTO_TEST_CASE(each_missing_precondition_of_a_failover_is_reported_as_the_reason_why_it_is_impossible) {
+BOOST_AUTO_TEST_CASE(
+    each_missing_precondition_of_a_failover_is_reported_as_the_reason_why_it_is_impossible) {
   const std::pair<const char*, std::function<void(protected_world&)>> cases[]{
       {"cluster.healing is not set", [](auto& w) { w.row.config.erase("cluster.healing"); }},
       {"it is stopped", [](auto& w) { w.row.wanted = power::stopped; }},
@@ -199,7 +206,8 @@ BOOST_AUTO_TEST_CASE(each_missing_precondition_of_a_failover_is_reported_as_the_
        [](auto& w) { w.row.holders.clear(); }},
       {"n1 has not confirmed that it fences the instance",
        [](auto& w) { w.row.config.erase(fence::guarded_key); }},
-      {"n1 holds no lease: it was shut down on purpose, is starting, or was lost while failover was suspended",
+      {"n1 holds no lease: it was shut down on purpose, is starting, or was lost while failover "
+       "was suspended",
        [](auto& w) { w.set({}, {{fence::lease_key, ""}}); }}};
   for (const auto& [reason, change] : cases) {
     protected_world w;
@@ -213,6 +221,55 @@ BOOST_AUTO_TEST_CASE(instance_that_is_stopped_in_the_middle_of_a_restart_still_f
   row.wanted = power::stopped;
   row.resume = power::running;
   BOOST_TEST(judged().is_possible());
+}
+
+BOOST_AUTO_TEST_CASE(evacuated_member_is_chosen_only_if_no_other_member_has_a_recent_replica) {
+  BOOST_REQUIRE(
+      apply(turn_member{second_member, member_state::created, member_state::evacuated}).done);
+  BOOST_CHECK(judged().target == third_member && !judged().is_last_resort);
+  replica(third_member).age_ms = 60'000;
+  BOOST_CHECK(judged().target == second_member && judged().is_last_resort);
+  BOOST_TEST(!failover::has_enough_replicas(state, row, known, {second_member, third_member}));
+  BOOST_REQUIRE(apply(set_config{{}, {}, second_member, {{lost_key, "created"}}}).done);
+  BOOST_CHECK(judged().target == third_member);
+}
+
+BOOST_AUTO_TEST_CASE(planned_stop_removes_the_loss_only_if_the_last_sync_has_succeeded) {
+  set({}, fence::keys_of(fence::planned_stop{fence::stop_kind::instances, 1, {{row.head.id}}}));
+  BOOST_TEST(judged().loss_ms == 1500U);
+  set({},
+      fence::keys_of(fence::planned_stop{fence::stop_kind::instances, 1, std::set<object_id>{}}));
+  BOOST_CHECK(judged().is_possible() && judged().loss_ms == 0);
+  std::set<object_id> too_many_to_list;
+  for (std::uint64_t id = 1000; id < 2000; ++id) too_many_to_list.insert({id});
+  set({}, fence::keys_of(fence::planned_stop{fence::stop_kind::instances, 1, too_many_to_list}));
+  BOOST_TEST(judged().loss_ms == 1500U);
+}
+
+BOOST_AUTO_TEST_CASE(
+    summed_memory_of_containers_changes_the_target_and_the_verdict_but_not_the_failover) {
+  for (const auto id : {second_member, third_member}) {
+    known.members[id].memory_total = 8ULL << 30;
+    known.members[id].memory_free = 3ULL << 30;
+  }
+  known.memory_used[row.head.id] = 2ULL << 30;
+  const auto predicted = failover::judge_together(state, {row, row, row}, known, {});
+  BOOST_CHECK(predicted[0].target == second_member && predicted[1].target == third_member);
+  BOOST_TEST(predicted[2].reason.starts_with(
+      "n2: it has too little free memory for the instance and for the others"));
+  BOOST_TEST(failover::judge_together(state, {row, row, row}, known, {.has_quorum = true})[2]
+                 .is_possible());
+}
+
+BOOST_AUTO_TEST_CASE(verdict_without_a_replica_member_names_the_reason_of_each_member) {
+  row.holders.clear();
+  known.online.erase(third_member);
+  const auto on = state.row<member>({}, {second_member.value}).value();
+  BOOST_REQUIRE(
+      apply(raise_warning{warning_type::host_defective, on.id(), key_of(on), "no liblxc"}).done);
+  BOOST_TEST(judged({.has_quorum = true}).reason ==
+             "no other member can store a replica: n2: it cannot start instances: no liblxc; n3: "
+             "it is offline");
 }
 
 BOOST_AUTO_TEST_CASE(member_that_returned_after_an_outage_can_be_a_failover_target) {
@@ -233,7 +290,8 @@ BOOST_AUTO_TEST_CASE(replica_from_before_the_last_two_moves_is_used_only_for_a_m
   BOOST_CHECK(judged({.is_requested = true}).target == second_member);
 }
 
-BOOST_AUTO_TEST_CASE(replica_that_is_too_old_or_lacks_a_volume_is_used_only_for_a_manual_promotion) {
+BOOST_AUTO_TEST_CASE(
+    replica_that_is_too_old_or_lacks_a_volume_is_used_only_for_a_manual_promotion) {
   row.config["cluster.replicas.oldest"] = "1S";
   BOOST_TEST(judged().reason.starts_with("n2: the replica is older than cluster.replicas.oldest"));
   row.config.erase("cluster.replicas.oldest");
@@ -309,6 +367,12 @@ BOOST_AUTO_TEST_CASE(instance_starting_on_the_failover_target_reserves_its_port_
   known.members[second_member].memory_total = 4ULL << 30;
   known.members[second_member].memory_free = 3ULL << 29;
   BOOST_TEST(judged().reason == "n2: it has too little memory for the 1024 MiB of the instance");
+  const auto arrived_key = key_of(state.row<instance>(row.head.project, {903}).value());
+  BOOST_REQUIRE(
+      apply(raise_warning{warning_type::start_failed, second_member, arrived_key, "no init"}).done);
+  BOOST_TEST(judged().is_possible());
+  BOOST_REQUIRE(apply(settle_warning{warning_type::start_failed, second_member, arrived_key}).done);
+  BOOST_TEST(!judged().is_possible());
   arrived.wanted = power::stopped;
   put(arrived, {903});
   BOOST_TEST(judged().is_possible());
@@ -338,9 +402,13 @@ BOOST_AUTO_TEST_CASE(instance_without_a_base_image_is_not_recreated) {
   BOOST_TEST(judged().reason.starts_with("it has no base image"));
 }
 
-BOOST_FIXTURE_TEST_CASE(shared_disks_fail_over_only_to_a_member_that_reaches_the_same_storage, shared_world) {
-  BOOST_CHECK(judged().is_protected && !judged().recreates && judged().target == second_member && judged().loss_ms == 0);
-  BOOST_REQUIRE(apply(raise_warning{warning_type::pool_degraded, second_member, key_of(pool), "no answer", severity::high}).done);
+BOOST_FIXTURE_TEST_CASE(shared_disks_fail_over_only_to_a_member_that_reaches_the_same_storage,
+                        shared_world) {
+  BOOST_CHECK(judged().is_protected && !judged().recreates && judged().target == second_member &&
+              judged().loss_ms == 0);
+  BOOST_REQUIRE(apply(raise_warning{warning_type::pool_degraded, second_member, key_of(pool),
+                                    "no answer", severity::high})
+                    .done);
   BOOST_CHECK(judged().target == third_member);
   pool.across.parts[third_member].config["source"] = "other";
   put(pool, {900});
@@ -349,11 +417,22 @@ BOOST_FIXTURE_TEST_CASE(shared_disks_fail_over_only_to_a_member_that_reaches_the
   BOOST_TEST(!judged().is_protected);
 }
 
-BOOST_FIXTURE_TEST_CASE(shared_disks_change_their_owner_only_after_the_member_is_lost, shared_world) {
+BOOST_FIXTURE_TEST_CASE(shared_disks_change_their_owner_only_after_the_member_is_lost,
+                        shared_world) {
   BOOST_TEST(!apply(heal_instance{key_of(row), third_member, 1}).done);
   BOOST_REQUIRE(apply(turn_member{row.owner, member_state::created, member_state::evacuated}).done);
   BOOST_REQUIRE(apply(heal_instance{key_of(row), third_member, 1}).done);
   check_owner(third_member, power::running);
+}
+
+BOOST_FIXTURE_TEST_CASE(instance_on_shared_disks_is_not_fenced_if_its_volume_cannot_move,
+                        shared_world) {
+  BOOST_TEST(fence::wants_healing(state, row));
+  auto neighbour = row;
+  neighbour.name = neighbour.uuid = "neighbour";
+  put(neighbour, {903});
+  BOOST_TEST(!judged().is_possible());
+  BOOST_TEST(!fence::wants_healing(state, row));
 }
 
 BOOST_FIXTURE_TEST_CASE(shared_disks_survive_the_forced_removal_of_their_member, shared_world) {

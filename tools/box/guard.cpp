@@ -57,6 +57,12 @@ public:
     return inits && inits->empty();
   }
 
+  /// Like `have_ended`, but does not wait for a slow pool.
+  bool are_seen_to_have_ended() {
+    const auto inits = in_run_files();
+    return inits && inits->empty() && in_cgroups().empty();
+  }
+
   /// Kills the instances. Returns whether it is certain that none was running.
   bool kill_all() {
     const auto inits = in_run_files();
@@ -137,7 +143,9 @@ int keep_guard(const std::string& data_dir) {
   for (;;) {
     const auto until = board->until_ms();
     const auto now = boot_clock_ms();
-    if (until == 0 || board->is_gone() || now > until + exit_after_ms || is_terminated != 0) {
+    // After SIGTERM, the guard stays for as long as other members rely on it to stop an instance.
+    if (until == 0 || board->is_gone() || now > until + exit_after_ms ||
+        (is_terminated != 0 && guarded.are_seen_to_have_ended())) {
       if (until == 0 || board->is_gone() || guarded.have_ended()) watchdog.disarm();
       board->resign();
       return 0;

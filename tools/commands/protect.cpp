@@ -68,7 +68,8 @@ void print_protection_plan(const protect_options& with, const json_object& plan)
   if (const auto keys = assignments_of(plan); !keys.empty())
     std::cout << "The cluster gets " << keys
               << ": after that many seconds without a quorum, a member has stopped its protected "
-                 "instances.\n";
+                 "instances.\nTo fence a server on which muster itself hangs, also set "
+                 "cluster.healing_watchdog.\n";
   std::cout.flush();
 }
 

@@ -32,6 +32,8 @@ void add_replica(CLI::App& app, ended& how) {
   promote->add_option("--member", with->member, "Use the replica on this member, not the newest");
   promote->add_flag("--no-start", with->stays_stopped, "Leave the instance stopped");
   promote->add_flag("-y,--yes", with->is_confirmed, "Do not ask whether the member is powered off");
+  promote->add_flag("--member-is-off", with->is_member_off,
+                    "Do not wait for the member's lease to end, because the member is powered off");
   auto* drop =
       add_action("drop", "Delete the replicas of a volume that is no longer synced", drop_replicas);
   drop->add_option("--member", with->member, "Delete only the replica on this member");

@@ -1,7 +1,9 @@
 #include "actors/maintenance/boot_marks.hpp"
 #include "actors/maintenance/calls.hpp"
+#include "actors/maintenance/last_syncs.hpp"
 #include "actors/reconcile/instance_spec.hpp"
 #include "actors/state/healing_conditions.hpp"
+#include "actors/workflows/members/maintenance.hpp"
 #include "storage/data_layout.hpp"
 #include "storage/driver_pools/volume_pools.hpp"
 #include "storage/owners/hanging_pools.hpp"
@@ -26,8 +28,11 @@ status daemon::shut_down() {
   // A second request must not stop the daemon before its instances.
   const storage::resource_lock alone(storage::lock_kind::shutdown, {}, limits::order_time_max);
   MUSTER_TRY(alone);
-  fence_->stand_down();
+  record_daemon_stop();
   auto ended = has_ended_instances_.exchange(true) ? ok() : end_instances();
+  // The instances are down in any case, so the command has not failed.
+  if (const auto recorded = ended ? record_instances_stop() : ok(); !recorded)
+    log_error(recorded.error().detail);
   if (!ended) {
     ended = fail(ended.error().code, ended.error().detail +
                                          ". musterd stops nevertheless: power off this server "
@@ -46,6 +51,9 @@ status daemon::shut_down() {
 
 /// The instances remain recorded as running, so the next start of the daemon starts them.
 status daemon::end_instances(const std::set<object_id>* only) {
+  // An instance that may still start rules out the record that all instances have stopped.
+  if (!has_awaited_starts_.exchange(true) && !maintenance::await_pending_starts(*work_))
+    has_tried_stop_record_ = true;
   caf::anon_send_exit(instances_, caf::exit_reason::user_shutdown);
   const caf::scoped_actor waits{system_};
   waits->wait_for(instances_);
@@ -81,11 +89,35 @@ status daemon::prepare_cluster_shutdown() {
   if (auto marked = maintenance::mark_shutdown_begun(with_.data_dir); !marked)
     log_error(marked.error().detail);  // a full disk must not prevent the shutdown
   stop_controllers();
-  fence_->stand_down();
-  return fence_->is_armed()
-             ? fail(errc::unavailable,
-                    "without a quorum, the fence may have killed protected instances")
-             : ok();
+  return fence_->stand_down().context(
+      "Failed to record the planned stop, so the guard may have killed protected instances");
+}
+
+void daemon::record_daemon_stop() {
+  if (const auto recorded = fence_->stand_down(); !recorded)
+    log_error(
+        "Failed to record the planned stop, so this member's protected instances are stopped when "
+        "its lease expires: " +
+        recorded.error().detail);
+}
+
+status daemon::record_instances_stop() {
+  const auto me = node_->acting();
+  if (!me) return ok();
+  const auto own = me->view->referring<instance>(by_id(table::member, me->self));
+  const auto runs = [&](const instance& i) {
+    return drivers_.processes->has_processes(i.head.id) ||
+           (workflows::check_pools_answer(*work_, i) && drivers_.processes->pid_of(i.head.id) != 0);
+  };
+  const auto matters = [](const instance& i) {
+    return !i.holders.empty() || fence::is_fencing_confirmed(i);
+  };
+  if (std::ranges::none_of(own, matters) || std::ranges::any_of(own, runs) ||
+      has_tried_stop_record_.exchange(true))
+    return ok();
+  const auto unsynced = maintenance::sync_stopped_instances(*work_, own);
+  return fence_->record_stopped_instances(unsynced).context(
+      "Failed to record that the instances have stopped");
 }
 
 /// A member cannot go back to work after `prepare_cluster_shutdown`, so it finishes alone if the
@@ -111,20 +143,19 @@ void daemon::add_outage_call_handlers() {
   auto& to = api_->calls();
   to.on<calls::confirm_suspension>([this](const rpc::incoming&, const auto&) -> status {
     MUSTER_TRY(node_->wait_readable());
-    fence_->look();
-    return fence_->is_armed() ? fail(errc::unavailable,
-                                     "the member has not given up its lease: repeat the command")
-                              : ok();
+    return fence_->check_suspended();
   });
   to.on<calls::prepare_shutdown>([this](const rpc::incoming&, const calls::prepare_shutdown& r) {
     auto prepared = prepare_cluster_shutdown();
     finish_shutdown_without(r.coordinator);
     return prepared;
   });
-  to.on<calls::stop_instances>([this](const rpc::incoming&, const calls::stop_instances& r) {
-    const std::set only(r.ids.begin(), r.ids.end());
-    return end_instances(&only);
-  });
+  to.on<calls::stop_instances>(
+      [this](const rpc::incoming&, const calls::stop_instances& r) -> status {
+        const std::set only(r.ids.begin(), r.ids.end());
+        MUSTER_TRY(end_instances(&only));
+        return record_instances_stop();  // the quorum and the replica members are gone later
+      });
   to.on<calls::finish_shutdown>([this](const rpc::incoming&, const auto&) { return shut_down(); });
 }
 

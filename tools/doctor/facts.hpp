@@ -144,6 +144,8 @@ struct cluster_facts {
   bool has_token = false;
   bool is_clustered = false;
   bool is_witness = false;
+  std::vector<std::string>
+      other_witnesses{};  ///< the names of the other members that are witnesses
   bool has_quorum = true;
   std::string expired_token_of{};  ///< the member name in the join token, if the token has expired
   port_facts port{};

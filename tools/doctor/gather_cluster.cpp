@@ -119,6 +119,9 @@ peer_list gather_member(const std::string& data_dir, const json_object& environm
       others.members.emplace_back(one.text("server_name"), url.substr(url.rfind('/') + 1));
     else
       to.cluster.is_witness = one.flag("witness");
+  for (const auto& one : members)
+    if (one.flag("witness") && one.text("server_name") != own_name)
+      to.cluster.other_witnesses.push_back(one.text("server_name"));
   if (to.cluster.is_witness) to.cluster.overlays.clear();
   return others;
 }

@@ -197,9 +197,12 @@ std::string use_btrfs_pool(const facts& seen) {
     return "incus move INSTANCE --storage " + shell_word(existing->name) + "  # for each instance";
   if (!seen.cluster.is_clustered)
     return "incus storage create fast btrfs size=50GiB  # then use it for instances";
-  return "for m in $(incus cluster list -f csv | cut -d, -f1); do incus storage create fast btrfs "
-         "size=50GiB --target $m; done && incus storage create fast btrfs  # then use it for "
-         "instances";
+  std::string without_witnesses;
+  for (const auto& name : seen.cluster.other_witnesses)
+    without_witnesses += " | grep -vxFe " + shell_word(name);
+  return "for m in $(incus cluster list -f csv | cut -d, -f1" + without_witnesses +
+         "); do incus storage create fast btrfs size=50GiB --target $m; done && incus storage "
+         "create fast btrfs  # then use it for instances";
 }
 
 finding replica_suitability(const facts& seen, const pool_facts& pool, const std::string& check) {

@@ -74,6 +74,7 @@ status request_action(const replica_options& with, const char* action, const std
   w.field("member", member)
       .field("start", !with.stays_stopped)
       .field("full", with.is_full)
+      .field("member_is_off", with.is_member_off)
       .end_object();
   return have_member_do(with.data_dir, "POST", replicas_route, w.take());
 }
@@ -82,7 +83,7 @@ status request_action(const replica_options& with, const char* action, const std
 /// The server decides all other cases.
 status check_owner_may_be_down(const replica_options& with, const json_object& verdict) {
   const auto owner = verdict.text("member");
-  if (owner.empty() || verdict.flag("held")) return ok();
+  if (owner.empty() || verdict.flag("held") || verdict.flag("member_has_failed")) return ok();
   const auto shown =
       request_object(with.data_dir, "GET", "/1.0/cluster/members/" + http::percent_encode(owner));
   if (!shown || shown->text("message") != "Fully operational") return ok();

@@ -15,6 +15,7 @@ struct replica_options {
   bool stays_stopped = false;
   bool is_confirmed = false;
   bool is_full = false;
+  bool is_member_off = false;
 };
 
 status list_replicas(const replica_options& with);

@@ -21,6 +21,8 @@ namespace muster::fence {
 namespace {
 
 constexpr std::size_t containers_max = 4000;
+/// By default, Linux writes a changed page to the disk within this time.
+constexpr std::uint64_t writeback_ms_max = 35'000;
 
 /// First part of the id of this boot.
 std::uint64_t boot_number() {
@@ -39,6 +41,7 @@ struct guard_board::page {
   std::array<std::atomic<std::uint64_t>, containers_max> containers;  ///< 0: free
   std::atomic<std::uint64_t> has_unseen_end;
   watchdog_fields watchdog;  ///< new fields come last, because older guards map a shorter file
+  std::atomic<std::uint64_t> alive_at_ms;
 };
 static_assert(std::atomic<std::uint64_t>::is_always_lock_free);
 
@@ -58,6 +61,7 @@ result<guard_board> guard_board::open(const std::string& data_dir) {
     board.all_->until_ms = 0;
     board.all_->watchdog.armed_device = 0;
     board.all_->watchdog.error = 0;
+    if (board.all_->alive_at_ms != 0) board.all_->alive_at_ms += writeback_ms_max;
     board.all_->boot = now;
   }
   return board;
@@ -79,6 +83,8 @@ guard_board::~guard_board() {
 
 std::uint64_t guard_board::until_ms() const { return all_->until_ms; }
 void guard_board::set_until(std::uint64_t ms) const { all_->until_ms = ms; }
+std::uint64_t guard_board::alive_at_ms() const { return all_->alive_at_ms; }
+void guard_board::set_alive_at(std::uint64_t ms) const { all_->alive_at_ms = ms; }
 watchdog_fields& guard_board::watchdog() const { return all_->watchdog; }
 std::uint64_t guard_board::ends() const { return all_->ends; }
 void guard_board::count_end() const {

@@ -44,6 +44,9 @@ public:
   [[nodiscard]] bool take_unseen_end() const;
 
   [[nodiscard]] watchdog_fields& watchdog() const;
+  /// Returns the wall time up to which a daemon may have helped to renew a lease; 0 if unknown.
+  [[nodiscard]] std::uint64_t alive_at_ms() const;
+  void set_alive_at(std::uint64_t ms) const;
 
   /// Whether a guard runs.
   [[nodiscard]] bool has_guard() const;

@@ -1,6 +1,7 @@
 #include "actors/state/cluster/pending_failovers.hpp"
 
 #include "actors/state/healing_conditions.hpp"
+#include "actors/state/planned_stops.hpp"
 #include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/replica_policy.hpp"
@@ -10,7 +11,10 @@ namespace muster::state {
 void begin_pending_failovers(transaction& tx, const member& former, bool promotes) {
   if (!supports(tx.level(), feature::surviving_disks)) return;
   // A leader has waited for the lease of a lost member already.
-  const auto lease_ms = is_lost(former) ? 0 : fence::longest_lease_ms(former);
+  const auto stop = fence::planned_stop_of(former);
+  const bool runs_nothing = (is_lost(former) && !fence::extension_of(former)) ||
+                            (stop && stop->kind == fence::stop_kind::instances);
+  const auto lease_ms = runs_nothing ? 0 : fence::longest_run_ms(former);
   for (const auto& i : tx.referring<instance>(by_id(table::member, former.id()))) {
     const bool is_stopped = intent_of(i) == power::stopped &&
                             i.status != instance_status::running &&

@@ -28,7 +28,7 @@ status check_requested_promotion(const transaction& tx, const instance& row,
                                  std::uint64_t generation) {
   const auto owner = tx.row<member>({}, {row.owner.value});
   const bool is_out = awaits_promotion(row) || may_yield_to_replica(tx, row) ||
-                      (owner && owner->state == member_state::evacuated);
+                      is_surrendered(tx, row) || (owner && owner->state == member_state::evacuated);
   if (is_out && row.generation == generation) return ok();
   return fail(errc::changed, "The instance has moved, or its cluster member is back");
 }

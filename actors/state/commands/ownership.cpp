@@ -8,10 +8,16 @@
 
 namespace muster::state {
 
+bool is_surrendered(const state_view& s, const instance& row) {
+  return supports(s, feature::surrendered_instances) && row.wanted == power::stopped &&
+         row.status != instance_status::running && row.status != instance_status::frozen &&
+         value_in(row.config, surrender_key) == std::to_string(row.generation);
+}
+
 status check_lost(const transaction& tx, const instance& row, std::uint64_t generation) {
   const auto owner = tx.row<member>({}, {row.owner.value});
   if (row.generation == generation && intent_of(row) != power::stopped && owner &&
-      owner->state == member_state::evacuated)
+      (owner->state == member_state::evacuated || is_surrendered(tx, row)))
     return ok();
   return fail(errc::changed,
               "the instance no longer needs to fail over, so it stays on its member");
@@ -31,6 +37,7 @@ void change_owner(transaction& tx, instance& row, member_id owner) {
   if (supports(tx.level(), feature::inherited_fencing) && mark != row.config.end() &&
       mark->second == std::to_string(row.generation))
     mark->second = std::to_string(row.generation + 1);
+  if (supports(tx.level(), feature::surrendered_instances)) row.config.erase(surrender_key);
   row.owner = owner;
   ++row.generation;
   std::erase(row.holders, owner);

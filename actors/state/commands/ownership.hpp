@@ -3,6 +3,13 @@
 
 namespace muster::state {
 
+/// The instance key with which an owner that is online gives the instance up for a failover. The
+/// value is the instance's generation.
+constexpr const char* surrender_key = "volatile.healing.surrendered";
+/// Returns whether the owner has stopped the instance and has given it up. The owner changes
+/// `instance::wanted` before any start, so the log orders that start and the failover.
+bool is_surrendered(const state_view& s, const instance& row);
+
 /// Checks that the instance may still fail over. Since the leader decided on the failover, the
 /// instance's member may have come back, or a user may have stopped the instance.
 status check_lost(const transaction& tx, const instance& row, std::uint64_t generation);

@@ -46,7 +46,8 @@ bool is_repeated_event(std::string_view type) {
   return values::is_one_of(type, {warning_type::protection_lost, warning_type::scriptlet_failed,
                                   warning_type::files_left_out, warning_type::templates_left_out,
                                   warning_type::notification_rejected, warning_type::rolled_back,
-                                  warning_type::raft_log_damaged, warning_type::state_replaced});
+                                  warning_type::raft_log_damaged, warning_type::state_replaced,
+                                  warning_type::evacuation_overruled});
 }
 
 /// The same on every member.

@@ -1,5 +1,6 @@
 #include "actors/workflows/failover/assessment.hpp"
 
+#include "actors/instances/priorities.hpp"
 #include "actors/workflows/failover/gathering.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
@@ -16,7 +17,7 @@ bool asks_for_protection(const string_map& config) {
 
 inquiry inquiry_about(const state_view& s, const std::vector<instance>& all,
                       const std::set<member_id>& lost) {
-  inquiry about{.lost = lost};
+  inquiry about{.lost = lost, .with_memory = true};
   for (const auto& i : all) {
     if (!i.holders.empty()) about.replicated.push_back(i);
     if (is_recreated(s, i) || has_shared_root(s, i)) about.placed.push_back(i);
@@ -24,8 +25,21 @@ inquiry inquiry_about(const state_view& s, const std::vector<instance>& all,
   return about;
 }
 
-void add_verdicts(const state_view& s, const std::vector<instance>& all, const facts& known,
+/// Returns the instances in the order in which they get scarce memory, ports and devices.
+std::vector<instance> by_priority(const state_view& s, const std::vector<instance>& all) {
+  std::multimap<std::uint64_t, const instance*, std::greater<>> ordered;
+  for (const auto& i : all) {
+    const auto priority = instances::boot_position(s, i).priority;
+    ordered.emplace(priority == instances::boot_order::before_all ? 0 : priority, &i);
+  }
+  std::vector<instance> sorted;
+  for (const auto& [priority, i] : ordered) sorted.push_back(*i);
+  return sorted;
+}
+
+void add_verdicts(const state_view& s, const std::vector<instance>& listed, const facts& known,
                   const outage& assumed, std::vector<assessed>& judged) {
+  const auto all = by_priority(s, listed);
   auto verdicts = judge_together(s, all, known, assumed);
   for (std::size_t n = 0; n < all.size(); ++n) judged.push_back({all[n], std::move(verdicts[n])});
 }
@@ -98,7 +112,8 @@ result<std::vector<assessed>> assess_each_member(const workflows::context& ctx, 
 
 std::uint64_t silent_ms_of(const workflows::context& ctx, member_id other) {
   const auto own = own_silent_ms(ctx, other);
-  return own != 0 ? own : reported_silent_ms(ctx, other);
+  const auto reported = own != 0 ? own : reported_silent_ms(ctx, other);
+  return reported != 0 ? reported : since_previous_quorum_ms(ctx);
 }
 
 }  // namespace muster::failover

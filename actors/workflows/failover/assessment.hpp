@@ -19,7 +19,8 @@ std::vector<instance> instances_with_protection(const state_view& s, member_id o
 /// Returns the test by which `instances_with_protection` selects. The view must outlive the test.
 std::function<bool(const instance&)> protection_test(const state_view& s);
 /// Decides for each instance whether it can fail over, assuming that all these instances are lost
-/// at the same time. The targets are those that apply without a placement scriptlet.
+/// at the same time. The targets are those that apply without a placement scriptlet. The result is
+/// in the order of `boot.autostart.priority`.
 /// @param gathered receives the facts that the members reported
 result<std::vector<assessed>> assess(const workflows::context& ctx, const state_view& s,
                                      const std::vector<instance>& all, const outage& assumed,
@@ -31,7 +32,8 @@ result<std::vector<assessed>> assess_each_member(const workflows::context& ctx, 
                                                  const std::vector<instance>& all,
                                                  facts* gathered = nullptr);
 /// Returns for how long the member `other` has been silent, or 0 if nobody knows. Asks the
-/// remaining members if this process has never heard from `other`.
+/// remaining members if this process has never heard from `other`, and counts from the power cut of
+/// all servers if no member has.
 std::uint64_t silent_ms_of(const workflows::context& ctx, member_id other);
 
 }  // namespace muster::failover

@@ -30,6 +30,8 @@ struct member_facts {
   /// For each instance that the host cannot start, the reason: a missing interface or device, or a
   /// port in use.
   std::map<object_id, std::string> host_obstacles{};
+  /// For each instance that would start on the host, but would not work completely, the reason.
+  std::map<object_id, std::string> host_caveats{};
 };
 
 struct facts {
@@ -43,6 +45,10 @@ struct facts {
   /// The failover targets that were already chosen for other instances. An instance is listed only
   /// if its ports, hardware or placement group can keep another instance off the same member.
   std::vector<std::pair<row_key, member_id>> reserved{};
+  /// The memory that containers used when their owner was last asked, in bytes.
+  std::map<object_id, std::uint64_t> memory_used{};
+  /// The sum of `memory_used` over the containers whose target was already chosen, by target.
+  std::map<member_id, std::uint64_t> memory_assigned{};
 };
 
 }  // namespace muster::failover

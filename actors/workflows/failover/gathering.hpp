@@ -17,12 +17,16 @@ std::uint64_t own_silent_ms(const workflows::context& ctx, member_id other);
 /// Asks the online members how long `other` has been silent, and returns the shortest time; 0 if no
 /// member has heard from it. Blocks for at most 1 s.
 std::uint64_t reported_silent_ms(const workflows::context& ctx, member_id other);
+/// Returns how long ago, at the least, a quorum last existed before the current runs of the online
+/// members' daemons; 0 if that is unknown. Blocks for at most 1 s.
+std::uint64_t since_previous_quorum_ms(const workflows::context& ctx);
 
 struct inquiry {
   /// Instances about whose replicas the members that hold them are asked.
   std::vector<instance> replicated{};
   std::vector<instance> placed{};  ///< instances that any member may receive
   std::set<member_id> lost{};      ///< members that are assumed to be lost, and are not asked
+  bool with_memory = false;        ///< the owners are asked how much memory their containers use
 };
 /// Asks the members for the facts about the instances in `about`. Blocks the calling thread; a
 /// member that does not answer delays it by two seconds.
@@ -30,8 +34,9 @@ struct inquiry {
 result<facts> gather_facts(const workflows::context& ctx, const state_view& s,
                            const inquiry& about);
 
-/// Asks the member why its host could not start the instance, for example because a port is taken.
-/// Returns an empty string if the member reports no obstacle or does not answer within two seconds.
-std::string ask_host_obstacle(const workflows::context& ctx, const instance& i, const member& on);
+/// Asks one member for the facts that `start_obstacles` needs about these instances. Blocks for at
+/// most two seconds if the member does not answer.
+facts ask_about_starts(const workflows::context& ctx, const state_view& s,
+                       const std::vector<instance>& all, const member& on);
 
 }  // namespace muster::failover

@@ -2,6 +2,7 @@
 
 #include "actors/host/instance_devices/proxy_address.hpp"
 #include "actors/host/personalities.hpp"
+#include "actors/host/process/box_client.hpp"
 #include "actors/host/process/process.hpp"
 #include "actors/host/qemu/qemu.hpp"
 #include "actors/host/qemu/running_vm.hpp"
@@ -9,12 +10,16 @@
 #include "actors/reconcile/vm_spec.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/quotes.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/disk_sources.hpp"
+#include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
+#include <fstream>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -56,7 +61,12 @@ std::string proxy_obstacle(const instances::proxy& device) {
   const auto at = instances::parse_proxy_address(device.listen);
   if (!at)
     return "the proxy device " + in_quotes(device.device) + " is invalid: " + at.error().detail;
-  if (!at->address) return {};  // a Unix socket has no port to conflict on
+  if (!at->address) {
+    const auto directory = std::filesystem::path(at->host).parent_path().string();
+    if (!at->host.starts_with('/') || ::access(directory.c_str(), F_OK) == 0) return {};
+    return "it lacks the directory " + directory + " for the proxy device " +
+           in_quotes(device.device);
+  }
   for (std::size_t n = 0; n < std::min(at->ports.size(), probed_ports_max); ++n)
     if (const int error = bind_error(*at, at->ports[n]); error != 0)
       return "the proxy device " + in_quotes(device.device) + " cannot listen on " + at->host +
@@ -95,7 +105,40 @@ std::string disk_obstacle(const instances::disk& device) {
   return "it lacks " + device.host_path + " for the device " + in_quotes(device.device);
 }
 
+/// Has liblxc read a line of configuration in the helper program, as at the start of a container.
+/// A slow host is no defect.
+status try_helper(box::name_pairs lines) {
+  const auto tried = box::run(box::check_lxc_config{std::move(lines)}, std::chrono::seconds(10));
+  return !tried && tried.error().code == errc::timed_out ? ok() : tried;
+}
+
 }  // namespace
+
+std::optional<host_defect> find_host_defect() {
+  constexpr const char* lxc_defaults = "/usr/share/lxc/config/common.conf";
+  if (const auto configured = try_helper({{"lxc.include", lxc_defaults}}); !configured) {
+    if (const auto runs = try_helper({}); !runs)
+      return host_defect{true, "the program muster-box does not run: " + runs.error().detail};
+    return host_defect{false, std::string("liblxc cannot read ") + lxc_defaults};
+  }
+  if (::access("/sys/fs/cgroup/cgroup.procs", F_OK) != 0 &&
+      ::access("/sys/fs/cgroup/pids", F_OK) != 0 && ::access("/sys/fs/cgroup/devices", F_OK) != 0)
+    return host_defect{false, "no cgroup file system is mounted at /sys/fs/cgroup"};
+  if (int most = 0; std::ifstream("/proc/sys/user/max_user_namespaces") >> most && most == 0)
+    return host_defect{false, "user.max_user_namespaces is 0"};
+  return std::nullopt;
+}
+
+std::string host_caveat(const state_view& s, const instance& i) {
+  const auto devices = expand(s, i).devices;
+  for (const auto& [name, device] : devices) {
+    if (value_in(device, "type") != "proxy" || !units::is_true(value_in(device, "nat"))) continue;
+    const auto at = instances::parse_proxy_address(value_in(device, "listen"));
+    if (at && at->address && bind_error(*at, 0) == EADDRNOTAVAIL)
+      return "it lacks the address " + at->host + " of the proxy device " + in_quotes(name);
+  }
+  return {};
+}
 
 std::string host_obstacle(const workflows::context& ctx, const state_view& s, instance i) {
   if (is_machine(i))

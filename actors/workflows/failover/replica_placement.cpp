@@ -98,7 +98,7 @@ private:
   }
 
   bool has_reported_obstacle(const instance& i, const member& m, const facts& reported) const {
-    return reported.members.contains(m.id()) && !start_obstacle(state_, i, m, reported).empty();
+    return reported.members.contains(m.id()) && !start_obstacles(state_, i, m, reported).empty();
   }
 
   bool has_volume_conflict(const instance& i, member_id on) const {
@@ -115,8 +115,8 @@ private:
     const auto progress = state_.row<member_standing>({}, m.head.id).value_or(member_standing{});
     const bool is_present = online_.contains(m.id()) || !progress.is_offline ||
                             wall_ms() < progress.silent_since_ms + away_ms_max;
-    return is_present && record_obstacle(state_, i, m).empty() && !has_volume_conflict(i, m.id()) &&
-           !is_full(i, m.id());
+    return is_present && record_obstacles(state_, i, m).empty() &&
+           !has_volume_conflict(i, m.id()) && !is_full(i, m.id());
   }
 
   /// Returns whether the instance's pool is full on the member. Asks the scheduler only once for
@@ -138,7 +138,7 @@ private:
       const instance& i) {
     scheduler::placement_wish asked{i.head.project, i.name, scheduler::wish_of(state_, i)};
     asked.bounds.away_from = i.owner;
-    asked.bounds.must_fit = true;
+    asked.bounds.must_fit = false;  // a replica needs room for its data, not for its limits
     const auto seen = workflows::rank_members(ctx_, asked);
     // The failover check reports the missing replica, and the next pass tries again.
     if (!seen) return {};

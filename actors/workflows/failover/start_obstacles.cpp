@@ -4,6 +4,7 @@
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "actors/state/device_pool.hpp"
+#include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
@@ -11,6 +12,7 @@
 #include "schemas/intent.hpp"
 #include "schemas/move_state.hpp"
 #include "schemas/network_kinds.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -106,12 +108,14 @@ bool listens_on_any(const state_view& s, const instance& i,
 
 /// Returns the other instances that the member is about to start, such as those that have just
 /// failed over to the member. The member's host does not report the ports and memory of those
-/// instances as used yet.
+/// instances as used yet. An instance whose start has failed reserves nothing.
 std::vector<instance> pending_starts(const state_view& s, const instance& i, member_id on) {
   auto all = s.referring<instance>(by_id(table::member, on));
   std::erase_if(all, [&](const instance& other) {
     return other.head.id == i.head.id || intent_of(other) == power::stopped ||
-           (other.status != instance_status::creating && other.status != instance_status::stopped);
+           (other.status != instance_status::creating &&
+            other.status != instance_status::stopped) ||
+           state::is_raised(s, warning_type::start_failed, on, key_of(other));
   });
   return all;
 }
@@ -185,6 +189,39 @@ std::string resource_obstacle(const state_view& s, const instance& i, member_id 
   return {};
 }
 
+std::string pool_obstacle(const state_view& s, const instance& i, member_id on) {
+  const auto name = root_pool_of(expand(s, i).devices);
+  if (!scheduler::check_pool_on(s, name, on))
+    return "the storage pool " + in_quotes(name) + " is unavailable there";
+  const auto pool = s.by_name<storage_pool>({}, name);
+  return pool && state::is_raised(s, warning_type::pool_read_only, on, key_of(*pool))
+             ? "the storage pool " + in_quotes(name) + " is read-only there"
+             : "";
+}
+
+/// The member reports a defect that affects only containers with a lower severity.
+std::string host_defect_obstacle(const state_view& s, const instance& i, const member& on) {
+  for (const auto& w : s.referring<warning>(by_subject(key_of(on))))
+    if (w.type == warning_type::host_defective && w.status != warning_status::resolved &&
+        (w.weight == severity::high || !is_machine(i)))
+      return "it cannot start instances: " + w.message;
+  return {};
+}
+
+void add_obstacle(obstacles& to, obstacle_kind kind, std::string text) {
+  if (!text.empty()) to.push_back({kind, std::move(text)});
+}
+
+/// Returns the member's free memory in bytes; nothing if that is not known.
+std::optional<std::uint64_t> free_memory(member_id on, const facts& known) {
+  if (const auto host = known.members.find(on);
+      host != known.members.end() && host->second.memory_total != 0)
+    return host->second.memory_free;
+  const auto listed = std::ranges::find(known.fleet.hosts(), on, &scheduler::host::id);
+  if (listed == known.fleet.hosts().end() || listed->has.memory.total == 0) return std::nullopt;
+  return listed->has.memory.total - std::min(listed->has.memory.total, listed->has.memory.used);
+}
+
 }  // namespace
 
 bool has_host_needs(const state_view& s, const instance& i) {
@@ -206,6 +243,13 @@ bool has_host_needs(const state_view& s, const instance& i) {
   });
 }
 
+std::vector<member_id> defective_members(const state_view& s, const instance& i) {
+  std::vector<member_id> all;
+  for (const auto& m : s.all<member>())
+    if (!host_defect_obstacle(s, i, m).empty()) all.push_back(m.id());
+  return all;
+}
+
 std::string group_obstacle(const state_view& s, const instance& i, const member& on) {
   const auto request = scheduler::wish_of(s, i);
   const auto is_in = [&](const std::string& group) {
@@ -218,37 +262,64 @@ std::string group_obstacle(const state_view& s, const instance& i, const member&
   return {};
 }
 
-std::string ownership_obstacle(const state_view& s, const instance& i, const member& on) {
-  if (!may_receive(on)) return "it is evacuated";
+obstacles record_obstacles(const state_view& s, const instance& i, const member& on) {
+  using enum obstacle_kind;
+  obstacles all;
+  const bool is_evacuated = on.state == member_state::evacuated && !is_lost(on) && !on.is_witness;
+  if (!may_receive(on) && !is_evacuated) add_obstacle(all, out_of_service, "it is evacuated");
   if (!scheduler::check_architecture(i, on))
-    return "it cannot run the architecture " + i.architecture;
-  if (auto why = group_obstacle(s, i, on); !why.empty()) return why;
-  if (const auto pool = root_pool_of(expand(s, i).devices);
-      !scheduler::check_pool_on(s, pool, on.id()))
-    return "the storage pool " + in_quotes(pool) + " is unavailable there";
-  return {};
+    add_obstacle(all, architecture, "it cannot run the architecture " + i.architecture);
+  add_obstacle(all, cluster_group, group_obstacle(s, i, on));
+  add_obstacle(all, pool, pool_obstacle(s, i, on.id()));
+  add_obstacle(all, host_defect, host_defect_obstacle(s, i, on));
+  add_obstacle(all, network, network_obstacle(s, i, expand(s, i).devices, on.id()));
+  add_obstacle(all, hardware, hardware_obstacle(s, i, on.id()));
+  add_obstacle(all, placement_group, placement_group_obstacle(s, i, on));
+  if (is_evacuated) add_obstacle(all, evacuated, "it is evacuated");
+  return all;
 }
 
-std::string record_obstacle(const state_view& s, const instance& i, const member& on) {
-  if (auto why = ownership_obstacle(s, i, on); !why.empty()) return why;
-  if (auto why = network_obstacle(s, i, expand(s, i).devices, on.id()); !why.empty()) return why;
-  if (auto why = hardware_obstacle(s, i, on.id()); !why.empty()) return why;
-  return placement_group_obstacle(s, i, on);
+obstacles start_obstacles(const state_view& s, const instance& i, const member& on,
+                          const facts& known) {
+  using enum obstacle_kind;
+  if (!known.online.contains(on.id())) return {{offline, "it is offline"}};
+  auto all = record_obstacles(s, i, on);
+  if (known.silent.contains(on.id())) add_obstacle(all, silent, "it does not answer");
+  add_obstacle(all, taken, reservation_obstacle(s, i, on, known));
+  add_obstacle(all, taken, busy_hardware_obstacle(s, i, on.id(), known));
+  add_obstacle(all, taken, pending_port_obstacle(s, i, on.id()));
+  if (const auto reported = known.members.find(on.id()); reported != known.members.end()) {
+    if (const auto& said = reported->second.host_obstacles; said.contains(i.head.id))
+      add_obstacle(all, host, said.at(i.head.id));
+    add_obstacle(all, resources, resource_obstacle(s, i, on.id(), known));
+  }
+  std::ranges::stable_sort(all, {}, &obstacle::kind);
+  return all;
 }
 
-std::string start_obstacle(const state_view& s, const instance& i, const member& on,
-                           const facts& known) {
-  if (!known.online.contains(on.id())) return "it is offline";
-  if (auto why = record_obstacle(s, i, on); !why.empty()) return why;
-  if (known.silent.contains(on.id())) return "it does not answer";
-  if (auto why = reservation_obstacle(s, i, on, known); !why.empty()) return why;
-  if (auto why = busy_hardware_obstacle(s, i, on.id(), known); !why.empty()) return why;
-  if (auto why = pending_port_obstacle(s, i, on.id()); !why.empty()) return why;
-  const auto host = known.members.find(on.id());
-  if (host == known.members.end()) return {};
-  const auto reported = host->second.host_obstacles.find(i.head.id);
-  if (reported != host->second.host_obstacles.end()) return reported->second;
-  return resource_obstacle(s, i, on.id(), known);
+std::string first_text(const obstacles& all) { return all.empty() ? "" : all.front().text; }
+
+std::string first_text(const obstacles& all, std::initializer_list<obstacle_kind> kinds) {
+  const auto first = std::ranges::find_first_of(all, kinds, {}, &obstacle::kind);
+  return first == all.end() ? "" : first->text;
+}
+
+bool is_last_resort(const obstacles& all) {
+  return !all.empty() && all.front().kind == obstacle_kind::evacuated;
+}
+
+std::string start_caveat(const instance& i, member_id on, const facts& known) {
+  if (const auto host = known.members.find(on);
+      host != known.members.end() && host->second.host_caveats.contains(i.head.id))
+    return host->second.host_caveats.at(i.head.id);
+  const auto free = free_memory(on, known);
+  const auto used = known.memory_used.find(i.head.id);
+  if (!free || used == known.memory_used.end()) return {};
+  const auto earlier = known.memory_assigned.contains(on) ? known.memory_assigned.at(on) : 0;
+  if (used->second + earlier <= *free) return {};
+  // The text has no figures, because each change of a warning's text is a write.
+  return std::string("it has too little free memory for the instance") +
+         (used->second <= *free ? " and for the others that fail over to it" : "");
 }
 
 scheduler::planned_move move_of(const state_view& s, const instance& i) {
@@ -268,9 +339,12 @@ scheduler::placement reject_obstructed(const state_view& s, const instance& i, c
   for (auto& one : ranked.verdicts) {
     if (!one.rejected_by.empty()) continue;
     const auto m = s.row<member>({}, {one.id.value});
-    one.rejected_by = m ? start_obstacle(s, i, *m, known) : "it was removed";
+    one.rejected_by = m ? first_text(start_obstacles(s, i, *m, known)) : "it was removed";
     if (one.rejected_by.empty()) one.rejected_by = further(*m);
   }
+  std::ranges::stable_partition(ranked.verdicts, [&](const scheduler::verdict& one) {
+    return start_caveat(i, one.id, known).empty();
+  });
   // Members that also have the optional hardware come first.
   auto hardware = device_request_of(s, i);
   for (auto& [name, device] : hardware.devices) device["required"] = "true";
@@ -293,9 +367,31 @@ void reserve_start(const state_view& s, const instance& i, member_id target, fac
   if (!listen_addresses(s, i).empty() || !device_request_of(s, i).devices.empty() ||
       is_strictly_spread(scheduler::wish_of(s, i)))
     known.reserved.emplace_back(key_of(i), target);
+  if (const auto used = known.memory_used.find(i.head.id); used != known.memory_used.end())
+    known.memory_assigned[target] += used->second;
   const auto host = known.members.find(target);
   if (is_machine(i) && host != known.members.end())
     host->second.memory_free -= std::min(host->second.memory_free, memory_needed(s, i));
+}
+
+member_id choose_last_resort(const state_view& s, const instance& i, const facts& known,
+                             const obstacle_of_member& further) {
+  auto hosts = known.fleet.hosts();
+  for (auto& one : hosts) one.is_evacuated = false;
+  auto with_evacuated = known.fleet;
+  with_evacuated.set_hosts(std::move(hosts));
+  auto move = move_of(s, i);
+  move.bounds.must_fit = false;
+  const auto ranked = scheduler::rank_move(with_evacuated, move);
+  for (const auto& one : ranked.verdicts) {
+    const auto m = one.rejected_by.empty() ? s.row<member>({}, {one.id.value}) : std::nullopt;
+    if (!m) continue;
+    // The scheduler also passes over a member that is returning to service.
+    if (const auto all = start_obstacles(s, i, *m, known);
+        (all.empty() || is_last_resort(all)) && further(*m).empty())
+      return one.id;
+  }
+  return {};
 }
 
 std::string describe_ranking(scheduler::placement ranked) {

@@ -105,6 +105,12 @@ result<planned_start> start_planner::choose(const instance& i, const obstacle_of
   return decide(i, ranked, describe_ranking(ranked));
 }
 
+planned_start start_planner::choose_last_resort(const instance& i, member_id target) {
+  auto on = member_of(target);
+  auto reason = on.name + ": no other member could take the instance";
+  return assign(i, {std::move(on), std::move(reason)});
+}
+
 result<planned_start> start_planner::choose_replica(const instance& i, const verdict& judged,
                                                     const std::optional<planned_start>& earlier) {
   const auto newest = member_of(judged.target);
@@ -117,8 +123,9 @@ result<planned_start> start_planner::choose_replica(const instance& i, const ver
   // The verdict has assumed that the earlier instances start on the scheduler's choices.
   if (has_followed_scriptlet_)
     for (auto& one : ranked->verdicts)
-      if (one.rejected_by.empty())
-        one.rejected_by = start_obstacle(state_, i, member_of(one.id), known_);
+      if (const auto all = start_obstacles(state_, i, member_of(one.id), known_);
+          one.rejected_by.empty() && !is_last_resort(all))
+        one.rejected_by = first_text(all);
   for (auto& one : ranked->verdicts) one.name = member_of(one.id).name;
   if (const auto& why = ranked->verdicts.front().rejected_by; !why.empty())
     return fail(errc::unavailable, newest.name + ": " + why);

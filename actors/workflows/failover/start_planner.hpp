@@ -53,6 +53,8 @@ public:
   /// needs
   result<planned_start> choose_replica(const instance& i, const verdict& judged,
                                        const std::optional<planned_start>& earlier);
+  /// Assigns the instance to a member that is not in service, without asking the scriptlet.
+  planned_start choose_last_resort(const instance& i, member_id target);
 
   /// Makes all further choices without the scriptlet, and reports `why` in each.
   void ignore_scriptlet(std::string why) { ignored_because_ = std::move(why); }

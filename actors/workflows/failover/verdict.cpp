@@ -1,6 +1,7 @@
 #include "actors/workflows/failover/verdict.hpp"
 
 #include "actors/state/healing_conditions.hpp"
+#include "actors/state/planned_stops.hpp"
 #include "actors/state/spreads/pool_health.hpp"
 #include "actors/workflows/failover/start_obstacles.hpp"
 #include "schemas/application_replicas.hpp"
@@ -13,6 +14,7 @@
 #include "schemas/projects.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
+#include "schemas/witnesses.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -23,6 +25,10 @@ namespace {
 
 std::string name_of_member(const state_view& s, member_id id) {
   return s.row<member>({}, {id.value}).value_or(member{}).name;
+}
+
+std::optional<fence::planned_stop> owner_stop(const state_view& s, const instance& i) {
+  return fence::planned_stop_of(s.row<member>({}, {i.owner.value}).value_or(member{}));
 }
 
 replica_freshness freshness_of(const state_view& s, const instance& i,
@@ -71,6 +77,9 @@ replica_status replica_on(const state_view& s, const instance& i, const member& 
     }
   const auto& held = replica.contents;
   replica.loss_ms = held.age_ms - std::min(held.age_ms, assumed.silent_ms);
+  if (const auto stop = owner_stop(s, i);
+      stop && stop->has_last_sync(i.head.id) && replica.data == replica_freshness::current)
+    replica.loss_ms = 0;
   if (replica.data != replica_freshness::none) match_volumes(s, i, replica);
   if (replica.data == replica_freshness::outdated)
     replica.objection = "the replica is from before a restore, a rebuild or several moves";
@@ -80,14 +89,16 @@ replica_status replica_on(const state_view& s, const instance& i, const member& 
   if (!held.image.empty() && !i.image_fingerprint.empty() && held.image != i.image_fingerprint &&
       !supports(s, feature::lasting_replicas))
     replica.unusable = "the replica is based on another image";
-  const auto obstacle = start_obstacle(s, i, on, known);
+  const auto all = start_obstacles(s, i, on, known);
+  const auto obstacle = is_last_resort(all) ? "" : first_text(all);
+  replica.is_last_resort = on.state == member_state::evacuated;
+  replica.caveat = start_caveat(i, on.id(), known);
   if (replica.data == replica_freshness::none)
     replica.unusable = obstacle.empty() ? "its first sync has not completed" : obstacle;
   // If the member can at least own the instance, an operator can promote the replica to rescue its
   // data, and then repair the configuration.
-  const bool can_own = known.online.contains(on.id()) && !known.silent.contains(on.id()) &&
-                       ownership_obstacle(s, i, on).empty();
-  if (!obstacle.empty()) (can_own ? replica.objection : replica.unusable) = obstacle;
+  if (!obstacle.empty())
+    (all.front().prevents_ownership() ? replica.unusable : replica.objection) = obstacle;
   return replica;
 }
 
@@ -103,8 +114,22 @@ void reject_surplus_replicas(const state_view& s, const instance& i,
   });
   std::size_t usable = 0;
   for (auto& r : all)
-    if (wanted != 0 && r.problem().empty() && ++usable > wanted && origin_of(s, i) != r.on)
+    if (wanted != 0 && r.problem().empty() && !r.is_last_resort && ++usable > wanted &&
+        origin_of(s, i) != r.on)
       r.objection = "the replica exceeds cluster.replicas, and is being removed";
+}
+
+/// Among the replicas that are at most one sync interval older than the first, moves the replica on
+/// the most suitable member to the front.
+void prefer_suitable_member(std::uint64_t interval_ms, std::vector<replica_status>& all) {
+  if (all.empty()) return;
+  const auto newest = all.front().contents;
+  const auto best = std::ranges::min_element(all, {}, [&](const replica_status& r) {
+    const bool is_recent = r.problem().empty() && r.contents.generation == newest.generation &&
+                           r.contents.age_ms <= newest.age_ms + interval_ms;
+    return std::tuple(!is_recent, is_recent && r.is_last_resort, is_recent && !r.caveat.empty());
+  });
+  std::rotate(all.begin(), best, best + 1);
 }
 
 std::vector<replica_status> ranked_replicas(const state_view& s, const instance& i,
@@ -123,6 +148,7 @@ std::vector<replica_status> ranked_replicas(const state_view& s, const instance&
   std::stable_sort(all.begin(), all.end(), [&](const replica_status& a, const replica_status& b) {
     return rank(a) > rank(b);
   });
+  prefer_suitable_member(replica_policy_of(s, i).interval_ms, all);
   return all;
 }
 
@@ -138,14 +164,14 @@ std::string offline_voters(const state_view& s, const instance& i, const facts& 
 /// empty if it would.
 std::string why_not_automatic(const state_view& s, const instance& i, const facts& known,
                               const outage& assumed) {
-  const auto config = s.only<server_config>().value_or(server_config{}).config;
   if (replica_policy_of(s, i).healing.empty() && !has_shared_root(s, i))
     return "cluster.healing is not set";
   if (intent_of(i) == power::stopped) return "it is stopped";
-  if (units::number(value_in(config, "cluster.healing_threshold")).value_or(0) == 0)
-    return "cluster.healing_threshold is not set";
-  if (fence::is_failover_suspended(s))
-    return "failover is suspended until you run: muster failover resume";
+  if (fence::threshold_s(s) == 0) return "cluster.healing_threshold is not set";
+  if (const auto end_ms = fence::suspension_end_ms(s); fence::is_failover_suspended(s))
+    return "failover is suspended until " +
+           (end_ms ? fence::utc_time_text(*end_ms) + ", or until " : "") +
+           "you run: muster failover resume";
   const auto left = std::ranges::count_if(known.voters, [&](member_id id) {
     return id != i.owner && known.online.contains(id) && !assumed.lost.contains(id);
   });
@@ -157,6 +183,15 @@ std::string why_not_automatic(const state_view& s, const instance& i, const fact
 
 std::string why_not_fenced(const state_view& s, const instance& i) {
   const auto owner = s.row<member>({}, {i.owner.value}).value_or(member{});
+  const auto stop = fence::planned_stop_of(owner);
+  if (stop && !fence::grace_s(s))
+    return owner.name + " was stopped in order, and cluster.healing_grace is never";
+  if (stop && is_recreated(s, i) &&
+      (!fence::may_recreate_without_loss_of_member(s) ||
+       stop->kind == fence::stop_kind::daemon_without_recreation))
+    return owner.name +
+           " was stopped in order and still has the instance's files, which are given up only if "
+           "cluster.healing_grace was set";
   if (value_in(owner.own_config, fence::lease_key).empty())
     return owner.name +
            " holds no lease: it was shut down on purpose, is starting, or was lost while failover "
@@ -173,7 +208,28 @@ bool exceeds_all_members(const state_view& s, const instance& i, const facts& kn
   return most != 0 && limit > most;
 }
 
-void choose_replica(const state_view& s, const instance& i, const outage& assumed, verdict& v) {
+/// Explains why an instance that asks for replicas has no replica member.
+std::string why_no_replica_member(const state_view& s, const instance& i, const facts& known) {
+  constexpr std::size_t named_max = 10;
+  std::string reasons;
+  std::size_t count = 0;
+  for (const auto& m : hosting_members(s)) {
+    if (m.id() == i.owner) continue;
+    auto why =
+        known.online.contains(m.id()) ? first_text(record_obstacles(s, i, m)) : "it is offline";
+    if (const auto mode = value_in(m.config, "scheduler.instance"); why.empty() && mode == "manual")
+      why = "scheduler.instance=manual";
+    for (const auto& one : volumes_of(s, i))
+      if (why.empty() && has_volume_with_same_name(s, one.row, m.id()))
+        why = "it has another volume named " + in_quotes(one.row.name);
+    if (why.empty()) return "no member has been assigned to store a replica yet";
+    if (++count <= named_max) reasons += (reasons.empty() ? ": " : "; ") + m.name + ": " + why;
+  }
+  return "no other member can store a replica" + reasons;
+}
+
+void choose_replica(const state_view& s, const instance& i, const facts& known,
+                    const outage& assumed, verdict& v) {
   const auto request = replica_policy_of(s, i);
   if (!v.replicas.empty()) {
     const auto& best = v.replicas.front();
@@ -181,6 +237,7 @@ void choose_replica(const state_view& s, const instance& i, const outage& assume
     if (best.unusable.empty() && (assumed.is_requested || (best.objection.empty() && is_wanted))) {
       v.target = best.on;
       v.loss_ms = best.loss_ms;
+      v.is_last_resort = best.is_last_resort;
       return;
     }
   }
@@ -191,7 +248,7 @@ void choose_replica(const state_view& s, const instance& i, const outage& assume
   else if (!request.obstacle.empty())
     v.reason = "it cannot have replicas: " + request.obstacle;
   else if (v.replicas.empty())
-    v.reason = "no member has been assigned to store a replica yet";
+    v.reason = why_no_replica_member(s, i, known);
   else
     for (const auto& r : v.replicas)
       v.reason += (v.reason.empty() ? "" : "; ") + name_of_member(s, r.on) + ": " + r.problem();
@@ -203,6 +260,14 @@ bool is_image_available(const state_view& s, const instance& i, const facts& kno
   return file && std::ranges::any_of(file->locations, [&](member_id on) {
            return on != i.owner && known.online.contains(on) && !assumed.lost.contains(on);
          });
+}
+
+void choose_member(const state_view& s, const instance& i, const facts& known,
+                   const obstacle_of_member& further, verdict& v) {
+  const auto ranked = rank_targets(s, i, known, further);
+  v.target = ranked.chosen ? ranked.chosen : choose_last_resort(s, i, known, further);
+  v.is_last_resort = v.target != ranked.chosen;
+  if (!v.target) v.reason = "no member can take it (" + describe_ranking(ranked) + ")";
 }
 
 void choose_recreation(const state_view& s, const instance& i, const facts& known,
@@ -226,14 +291,13 @@ void choose_recreation(const state_view& s, const instance& i, const facts& know
     return;
   }
   const auto volumes = volumes_of(s, i);
-  const auto ranked = rank_targets(s, i, known, [&](const member& m) -> std::string {
+  const auto further = [&](const member& m) -> std::string {
     for (const auto& one : volumes)
       if (!has_volume_with_same_name(s, one.row, m.id()))
         return "it lacks the volume " + in_quotes(one.row.name);
     return assumed.lost.contains(m.id()) ? "it is lost, too" : volume_swap_obstacle(s, i, m.id());
-  });
-  v.target = ranked.chosen;
-  if (!v.target) v.reason = "no member can take it (" + describe_ranking(ranked) + ")";
+  };
+  choose_member(s, i, known, further, v);
 }
 
 void choose_shared_target(const state_view& s, const instance& i, const facts& known,
@@ -242,11 +306,10 @@ void choose_shared_target(const state_view& s, const instance& i, const facts& k
     v.reason = "its creation has not finished";
     return;
   }
-  const auto ranked = rank_targets(s, i, known, [&](const member& m) {
+  const auto further = [&](const member& m) {
     return assumed.lost.contains(m.id()) ? "it is lost, too" : shared_target_obstacle(s, i, m);
-  });
-  v.target = ranked.chosen;
-  if (!v.target) v.reason = "no member can take it (" + describe_ranking(ranked) + ")";
+  };
+  choose_member(s, i, known, further, v);
 }
 
 }  // namespace
@@ -278,9 +341,13 @@ verdict judge(const state_view& s, const instance& i, const facts& known, const 
   else if (has_shared_root(s, i))
     choose_shared_target(s, i, known, assumed, v);
   else
-    choose_replica(s, i, assumed, v);
+    choose_replica(s, i, known, assumed, v);
   if (!v.target && exceeds_all_members(s, i, known)) v.is_misconfigured = true;
   if (v.target && !assumed.is_requested) v.reason = why_not_fenced(s, i);
+  if (const auto caveat = v.target ? start_caveat(i, v.target, known) : "";
+      v.reason.empty() && !caveat.empty() && !assumed.has_quorum)
+    v.reason = name_of_member(s, v.target) + ": " + caveat +
+               ". A failover would start the instance there nevertheless";
   if (!v.reason.empty()) v.target = {};
   return v;
 }
@@ -306,7 +373,7 @@ std::vector<verdict> judge_together(const state_view& s, const std::vector<insta
 scheduler::planned_move replica_move_of(const state_view& s, const instance& i, const verdict& v) {
   scheduler::planned_move move{.sync_interval_ms = replica_policy_of(s, i).interval_ms};
   for (const auto& r : v.replicas)
-    if (r.problem().empty())
+    if (r.problem().empty() && (!r.is_last_resort || v.is_last_resort))
       move.replicas.push_back({r.on, r.contents.generation, r.contents.age_ms});
   return move;
 }
@@ -318,14 +385,16 @@ void prefer_replica(const state_view& s, const instance& i, member_id on, verdic
   const auto chosen = std::ranges::find(v.replicas, on, &replica_status::on);
   v.target = on;
   v.loss_ms = chosen->loss_ms;
+  v.is_last_resort = chosen->is_last_resort;
   std::rotate(v.replicas.begin(), chosen, chosen + 1);
 }
 
 bool has_enough_replicas(const state_view& s, instance i, const facts& known,
                          std::vector<member_id> kept) {
   i.holders = std::move(kept);
-  const auto usable = std::ranges::count_if(ranked_replicas(s, i, known, {}),
-                                            [](const auto& r) { return r.problem().empty(); });
+  const auto usable = std::ranges::count_if(ranked_replicas(s, i, known, {}), [](const auto& r) {
+    return r.problem().empty() && !r.is_last_resort;
+  });
   return static_cast<std::size_t>(usable) >= replica_policy_of(s, i).count;
 }
 

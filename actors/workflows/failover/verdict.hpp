@@ -13,7 +13,9 @@ struct outage {
   std::set<member_id> lost{};
   /// How long the owner has been unreachable. The owner has written nothing in that time.
   std::uint64_t silent_ms = 0;
-  bool has_quorum = false;  ///< true if the remaining members are known to have a quorum
+  /// Whether the failure has happened, and the remaining members have a quorum. The verdict then
+  /// accepts a target with a caveat.
+  bool has_quorum = false;
   /// Whether an operator requests the failover. In that case the failover requires no confirmed
   /// fencing, no minimum offline time and no failover policy, and any usable replica is accepted.
   bool is_requested = false;
@@ -35,8 +37,10 @@ struct replica_status {
   /// Maps the current uuid of each volume that the replica holds to the volume's uuid in the
   /// replica.
   string_map volumes{};
-  std::string unusable{};   ///< why the instance cannot start from this replica at all
-  std::string objection{};  ///< why only an operator can promote this replica
+  std::string unusable{};       ///< why the instance cannot start from this replica at all
+  std::string objection{};      ///< why only an operator can promote this replica
+  bool is_last_resort = false;  ///< the replica's member is evacuated
+  std::string caveat{};         ///< see `start_caveat`
   [[nodiscard]] const std::string& problem() const {
     return unusable.empty() ? objection : unusable;
   }
@@ -51,6 +55,7 @@ struct verdict {
   std::string reason{};                    ///< why the instance cannot fail over
   std::vector<replica_status> replicas{};  ///< the instance's replicas, the best first
   bool is_misconfigured = false;           ///< the instance's own configuration prevents a failover
+  bool is_last_resort = false;  ///< `target` is not in service, and no other member can be chosen
   [[nodiscard]] bool is_possible() const { return static_cast<bool>(target); }
 };
 

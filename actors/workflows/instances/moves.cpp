@@ -113,19 +113,6 @@ std::shared_ptr<rpc::upload> begin_transfer(const context& ctx, const caller& by
       by, d.to, calls::receive_instance{rpc::ref_of(d.of), d.of.image_fingerprint, how}, options);
 }
 
-/// Raises a warning about an instance that stays stopped although it ran before a move.
-void warn_of_failed_resume(const context& ctx, const instance& i, const failure& why) {
-  if (ctx.drivers().processes->pid_of(i.head.id) != 0)
-    return;  // the member has started the instance meanwhile
-  const auto text = i.name +
-                    " was stopped for a move or an evacuation, and needs `incus start` because it "
-                    "failed to start again: " +
-                    why.detail;
-  if (!ctx.submit(internal_caller("move"), raise_warning{warning_type::start_failed, i.owner,
-                                                         key_of(i), text, severity::low, true}))
-    ctx.log("warning", text);
-}
-
 }  // namespace
 
 status ensure_running(const context& ctx, const caller& by, const instance& i) {
@@ -136,9 +123,6 @@ status ensure_running(const context& ctx, const caller& by, const instance& i) {
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   const bool is_so = now && now->owner == ctx.server().self() && now->wanted != power::stopped &&
                      ctx.drivers().processes->pid_of(i.head.id) != 0;
-  if (!started && now && now->owner == ctx.server().self() && now->wanted == power::stopped &&
-      before.is_marked())
-    warn_of_failed_resume(ctx, *now, started.error());
   if (!is_so) return started;
   return step.action == move_action::start_frozen
              ? ctx.order(by, key_of(i), instances::orders::freeze{})
@@ -392,16 +376,18 @@ result<instance> movable_record(const context& ctx, const instance& asked, const
   return *now;
 }
 
-/// Checks that the host of `to` has the ports, interfaces and paths that the running instance
-/// needs. Members with the same IP address are exempt, because the instance itself still occupies
-/// its ports there.
+/// Checks that the host of `to` works, and has the ports, interfaces and paths that the running
+/// instance needs. A member with the same IP address is not asked, because the instance itself
+/// still occupies its ports there.
 status check_target_host(const context& ctx, const instance& i, const member& to) {
+  using enum failover::obstacle_kind;
   const auto s = ctx.server().local_view();
   const auto from = s->row<member>({}, {i.owner.value}).value_or(member{});
-  if (!failover::has_host_needs(*s, i) ||
-      state::host_part(from.address) == state::host_part(to.address))
-    return ok();
-  const auto why = failover::ask_host_obstacle(ctx, i, to);
+  const auto all =
+      state::host_part(from.address) == state::host_part(to.address)
+          ? failover::record_obstacles(*s, i, to)
+          : failover::start_obstacles(*s, i, to, failover::ask_about_starts(ctx, *s, {i}, to));
+  const auto why = failover::first_text(all, {host_defect, host});
   if (why.empty()) return ok();
   return fail(errc::bad_request, "Cannot move the running instance \"" + i.name + "\" to \"" +
                                      to.name + "\": " + why +

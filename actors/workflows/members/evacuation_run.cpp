@@ -21,7 +21,12 @@ class evacuation_run {
 public:
   evacuation_run(const context& ctx, const caller& by, const evacuation_plan& plan,
                  node::operations::handle& h)
-      : ctx_(ctx), by_(by), operation_(h), self_(ctx.server().self()), mode_(plan.mode) {
+      : ctx_(ctx),
+        by_(by),
+        operation_(h),
+        self_(ctx.server().self()),
+        mode_(plan.mode),
+        keeps_running_(is_in_rolling_maintenance(*ctx.server().local_view(), self_)) {
     for (const auto& step : plan.steps) steps_[step.instance.id] = step;
   }
 
@@ -102,6 +107,7 @@ private:
   }
 
   void stop_or_move(const instance& listed) {
+    if (has_given_up_) return;
     const auto step = step_of(listed);
     if (const auto usable = check_pools_answer(ctx_, listed, !step.target); !usable)
       return set_error(listed, usable.error().detail);
@@ -117,10 +123,25 @@ private:
       i = current(step.instance);
     }
     if (!i || i->owner != self_ || policy.is_live_only) return;
+    if (keeps_running_ && step.must_move && step.was_running &&
+        !has_tenant_fault(*ctx_.server().local_view(), *i))
+      return give_up(*i);
     report_progress(operation_, "Stopping \"" + i->name + "\"");
     if (try_stateful_stop(*i)) return;
     if (const auto down = stop_for_move(ctx_, by_, *i, step.force); !down)
       set_error(*i, down.error().detail);
+  }
+
+  /// Ends the evacuation because the instance cannot move. Starts the instance again if its failed
+  /// move has stopped it.
+  void give_up(const instance& i) {
+    has_given_up_ = true;
+    stuck_.add(*ctx_.server().local_view(), i,
+               error_of(i).empty() ? step_of(i).reason : error_of(i));
+    const auto step = next_move_step(i, move_event::move_failed);
+    if (step.action == move_action::start && ensure_running(ctx_, by_, i))
+      ignore_error(edit_config(ctx_, by_, key_of(i), config_changes(step)),
+                   "the restore of the member removes the key");
   }
 
   /// Returns whether the mode "stateful-stop" has stopped a VM. The reason for a failure becomes a
@@ -204,6 +225,11 @@ private:
   /// Returns the result of the evacuation, judged by the final state of each instance.
   evacuation_result read_result() {
     if (auto fresh = ctx_.server().wait_readable(); !fresh) return {false, fresh.error()};
+    if (has_given_up_)
+      return {false,
+              fail(errc::refused,
+                   ctx_.server().name() +
+                       " stays in service, because these instances cannot move: " + stuck_.text())};
     const auto s = ctx_.server().local_view();
     instance_failures running;
     instance_failures unplaced;
@@ -215,7 +241,8 @@ private:
       auto why = error_of(i);
       const bool is_up =
           i.status == instance_status::running || i.status == instance_status::frozen;
-      if (is_up || !step_of(i).was_running || (why.empty() && intent_of(i) == power::stopped))
+      if (is_up || !step_of(i).was_running || (why.empty() && intent_of(i) == power::stopped) ||
+          (keeps_running_ && has_tenant_fault(*s, i)))
         continue;
       why = "on " + s->row<member>({}, {i.owner.value}).value_or(member{}).name + ": " +
             (why.empty() ? "it is not running" : why);
@@ -232,7 +259,7 @@ private:
       auto& processes = *ctx_.drivers().processes;
       if (is_skipped ? processes.has_processes(i.head.id) : processes.pid_of(i.head.id) != 0)
         running.add(*s, i, why);
-      else if (step.must_move)
+      else if (step.must_move && !(keeps_running_ && has_tenant_fault(*s, i)))
         unplaced.add(*s, i, why);
       if (!why.empty() && !is_skipped) warn(i, why);
     }
@@ -264,6 +291,10 @@ private:
   node::operations::handle& operation_;
   member_id self_;
   std::string mode_;
+  /// An instance that should move and cannot is left running, and ends the evacuation.
+  bool keeps_running_;
+  std::atomic<bool> has_given_up_ = false;
+  instance_failures stuck_;
   std::map<object_id, evacuation_step> steps_;
   std::set<object_id> ordered_;
   storage::shared_map<object_id, std::string> errors_;

@@ -18,6 +18,7 @@ result<planned_start> choose_start(const state_view& s, const assessed& one, sta
   const auto earlier =
       prepared != nullptr ? prepared->by_version.erase({i.uuid, i.head.modified}) : std::nullopt;
   if (!needs_placement(s, one)) return planner.choose_replica(i, one.outcome, earlier);
+  if (one.outcome.is_last_resort) return planner.choose_last_resort(i, one.outcome.target);
   const auto obstacle = [&](const member& m) {
     if (!is_recreated(s, i)) return shared_target_obstacle(s, i, m);
     const auto may = workflows::check_move(s, i, m);

@@ -1,7 +1,9 @@
 #include "actors/workflows/members/healing.hpp"
 
+#include "actors/reconcile/job_failures.hpp"
 #include "actors/state/commands/file_positions.hpp"
 #include "actors/state/healing_conditions.hpp"
+#include "actors/state/planned_stops.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/completion_guard.hpp"
@@ -9,16 +11,18 @@
 #include "actors/workflows/members/failover_order.hpp"
 #include "actors/workflows/members/failover_preparation.hpp"
 #include "actors/workflows/members/failover_targets.hpp"
+#include "actors/workflows/members/lease_watch.hpp"
 #include "actors/workflows/members/maintenance.hpp"
 #include "actors/workflows/members/promotion.hpp"
+#include "actors/workflows/members/surrender.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "schemas/attached_volumes.hpp"
-#include "schemas/basic/units.hpp"
 #include "schemas/features.hpp"
 #include "schemas/file_positions.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
+#include "storage/threads/shared_map.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -62,12 +66,16 @@ std::vector<instance> healable_on(const state_view& s, const member& lost) {
   return all;
 }
 
+/// The instances that an automatic failover of this process is handing over.
+storage::shared_map<object_id, bool>& instances_in_failover() {
+  static storage::shared_map<object_id, bool> all;
+  return all;
+}
+
 /// Returns why an automatic failover that was decided in the state `then` must not go on; empty if
 /// it may.
 std::string why_withdrawn(const state_view& then, const state_view& now, const instance& i) {
-  const auto config = now.only<server_config>().value_or(server_config{}).config;
-  if (fence::is_failover_suspended(now) ||
-      units::number(value_in(config, "cluster.healing_threshold")).value_or(0) == 0)
+  if (fence::is_failover_suspended(now) || fence::threshold_s(now) == 0)
     return "failover was switched off meanwhile";
   const auto row = now.row<instance>(i.head.project, i.head.id);
   const bool is_same = row && fence::may_be_healed(now, *row) &&
@@ -89,11 +97,15 @@ bool has_other_outage(const context& ctx, member_id lost) {
 /// until the member has applied the entry and has returned to service. Leaves an evacuated member
 /// unchanged.
 status mark_lost(const context& ctx, const caller& by, const member& lost) {
-  if (lost.state == member_state::evacuated) return ok();
+  const auto is_marked = [&] {
+    const auto now = ctx.server().local_view()->row<member>({}, lost.head.id);
+    return now && now->state == member_state::evacuated;
+  };
+  if (is_marked()) return ok();
   MUSTER_TRY(
       ctx.submit(by, set_config{{}, {}, lost.id(), {{lost_key, name_of_state(lost.state)}}}));
   const auto out = ctx.submit(by, turn_member{lost.id(), lost.state, member_state::evacuated});
-  return out ? ok() : status(out.error());
+  return out || is_marked() ? ok() : status(out.error());
 }
 
 /// Fails over the instances of one lost member, each in the way that its assessment has chosen: by
@@ -121,6 +133,8 @@ public:
                 "These instances stay on " + lost_.name + ": " + failures_.text());
   }
 
+  [[nodiscard]] status hand_over(const state_view& s, const assessed& one) const;
+
 private:
   void add_task(const state_view& s, const instance& i, const std::function<status()>& begin) {
     tasks_.push_back({i, [this, &s, i, begin] { return attempt(s, i, begin); }});
@@ -135,11 +149,20 @@ private:
       failures_.add(s, i, why);
       return false;
     }
-    const auto begun = begin();
+    const auto now = ctx_.server().local_view()->row<instance>(i.head.project, i.head.id);
+    if (!now || now->generation != i.generation) return false;  // another failover was faster
+    const auto begun = how_.assumed.is_requested ? begin() : alone(i.head.id, begin);
     if (begun) return true;
     failures_.add(s, i, begun.error().detail);
     if (!how_.assumed.is_requested && !how_.is_owner_back()) warn(i, begun.error());
     return false;
+  }
+
+  static status alone(object_id id, const std::function<status()>& work) {
+    auto& all = instances_in_failover();
+    if (all.update(id, [](bool& is_taken) { return std::exchange(is_taken, true); })) return ok();
+    const std::shared_ptr<void> release(nullptr, [&](void*) { all.erase(id); });
+    return work();
   }
 
   /// Raises a warning about a failover that was assessed as possible, but failed. The protection
@@ -150,30 +173,6 @@ private:
         by_, raise_warning{
                  warning_type::failover_impossible, {}, key_of(i), text, severity::high, true});
     if (!raised) ctx_.log("warning", "Instance " + i.name + ": " + text);
-  }
-
-  [[nodiscard]] status hand_over(const state_view& s, const assessed& one) const {
-    if (!failover::needs_placement(s, one)) return failover::promote_replica(ctx_, by_, one, how_);
-    if (!one.start) return one.start.error();
-    if (!failover::is_recreated(s, one.row))
-      return reassign_shared(ctx_, by_, s, one.row, lost_, *one.start, how_.assumed.is_requested);
-    MUSTER_TRY(recreate_elsewhere(ctx_, by_, s, one.row, lost_, *one.start));
-    // The problem of an outage names its failovers. A member that is excluded or left out has no
-    // such problem, or joins again before that problem is announced.
-    if ((state::is_raised(s, warning_type::disk_outdated, lost_.id(), {}) ||
-         state::is_raised(s, warning_type::records_set_back, lost_.id(), {}) ||
-         s.row<member_standing>({}, lost_.head.id).value_or(member_standing{}).is_left_out) &&
-        supports(s, feature::surviving_disks))
-      warn_on_error(
-          ctx_.submit(
-              by_,
-              raise_warning{
-                  warning_type::failed_over, one.start->target.id(), key_of(one.row),
-                  "The instance was recreated from its image, without the files that it had on " +
-                      lost_.name,
-                  severity::moderate}),
-          "Failed to record the loss of instance " + one.row.name);
-    return ok();
   }
 
   /// Ends the failover of a member that has come back, and restores its state. The instances that
@@ -196,6 +195,31 @@ private:
   std::vector<failover::failover_task> tasks_;
 };
 
+status member_failover::hand_over(const state_view& s, const assessed& one) const {
+  if (!failover::needs_placement(s, one)) return failover::promote_replica(ctx_, by_, one, how_);
+  if (!one.start) return one.start.error();
+  MUSTER_TRY(failover::prepare_target_member(ctx_, by_, one.row, one.start->target.id()));
+  if (!failover::is_recreated(s, one.row))
+    return reassign_shared(ctx_, by_, s, one.row, lost_, *one.start, how_.assumed.is_requested);
+  MUSTER_TRY(recreate_elsewhere(ctx_, by_, s, one.row, lost_, *one.start));
+  // The problem of an outage names its failovers. A member that is excluded or left out has no
+  // such problem, or joins again before that problem is announced.
+  if ((state::is_raised(s, warning_type::disk_outdated, lost_.id(), {}) ||
+       state::is_raised(s, warning_type::records_set_back, lost_.id(), {}) ||
+       s.row<member_standing>({}, lost_.head.id).value_or(member_standing{}).is_left_out) &&
+      supports(s, feature::surviving_disks))
+    warn_on_error(
+        ctx_.submit(
+            by_,
+            raise_warning{
+                warning_type::failed_over, one.start->target.id(), key_of(one.row),
+                "The instance was recreated from its image, without the files that it had on " +
+                    lost_.name,
+                severity::moderate}),
+        "Failed to record the loss of instance " + one.row.name);
+  return ok();
+}
+
 node::operation make_failover_operation(const context& ctx, const member& lost) {
   auto o = ctx.new_operation("Healing cluster");
   o.resources["cluster_members"] = {"/1.0/cluster/members/" + lost.name};
@@ -215,7 +239,7 @@ failover::promotion requested_promotion(const context& ctx, member_id lost) {
 }
 
 status promote_one(const context& ctx, const caller& by, const instance& i, const member& owner,
-                   const failover::promotion& how) {
+                   const failover::promotion& how, bool is_owner_off) {
   const auto s = ctx.server().local_view();
   auto judged = how.only
                     ? failover::assess(ctx, *s, {i}, how.assumed)
@@ -246,8 +270,18 @@ status promote_one(const context& ctx, const caller& by, const instance& i, cons
                                       "earlier files as " +
                                           i.name + "-before-move"
                                     : ""));
-  if (how.assumed.lost.contains(i.owner)) MUSTER_TRY(mark_lost(ctx, by, owner));
-  MUSTER_TRY(failover::promote_replica(ctx, by, judged->front(), how));
+  const auto current = [&] {
+    return ctx.server().local_view()->row<instance>(i.head.project, i.head.id).value_or(i);
+  };
+  if (how.assumed.lost.contains(i.owner)) {
+    if (!is_owner_off) MUSTER_TRY(await_lease_end(ctx, owner, {i}));
+    MUSTER_TRY(mark_lost(ctx, by, owner));
+  }
+  const auto promoted = failover::promote_replica(ctx, by, judged->front(), how);
+  // The automatic failover waits for the same lease, and may have done the same.
+  if (!promoted && (current().generation == i.generation || current().owner != from->on ||
+                    current().wanted != how.wanted || !fence::may_be_healed(*s, i)))
+    return promoted;
   if (!how.only) failover::report_scriptlet_errors(ctx, by, *s, *judged);
   const auto now = ctx.server().local_view();
   const auto moved = now->row<instance>(i.head.project, i.head.id);
@@ -297,6 +331,9 @@ result<node::operation> heal_at_request(const context& ctx, const caller& by, co
                                        "\" is not offline: evacuate it without this action");
   return ctx.begin(
       make_failover_operation(ctx, lost), [&ctx, by, lost](node::operations::handle&) -> status {
+        MUSTER_TRY(await_lease_end(
+            ctx, lost,
+            ctx.server().local_view()->referring<instance>(by_id(table::member, lost.id()))));
         const auto how = requested_promotion(ctx, lost.id());
         const auto s = ctx.server().local_view();
         const auto judged = failover::plan_failover(
@@ -322,7 +359,9 @@ result<node::operation> promote_at_request(const context& ctx, const caller& by,
       !ctx.wait_until(clock::now() + std::chrono::seconds(3), "the instance's stop", has_stopped))
     return fail(errc::bad_request, "Cannot promote a replica of \"" + i.name +
                                        "\" while the instance runs: stop the instance first");
-  if (!is_down && !is_held && !awaits_promotion(i))
+  const bool surrenders =
+      !is_down && !is_held && i.owner == ctx.server().self() && has_failed_owner(*s, i);
+  if (!is_down && !is_held && !surrenders && !awaits_promotion(i))
     return fail(errc::bad_request, "Cannot promote a replica of \"" + i.name +
                                        "\": its cluster member " + owner.name +
                                        " is not offline. Use \"incus move\", which loses no data");
@@ -330,8 +369,11 @@ result<node::operation> promote_at_request(const context& ctx, const caller& by,
   how.only = asked.from;
   how.wanted = asked.starts ? power::running : power::stopped;
   return ctx.begin(instance_operation(ctx, *s, i, "Promoting replica"),
-                   [&ctx, by, i, owner, how](node::operations::handle&) {
-                     return promote_one(ctx, by, i, owner, how);
+                   [&ctx, by, i, owner, how, surrenders, asked](node::operations::handle&) {
+                     const auto promote = [&](const instance& now) {
+                       return promote_one(ctx, by, now, owner, how, asked.is_owner_off);
+                     };
+                     return surrenders ? while_surrendered(ctx, by, i, promote) : promote(i);
                    });
 }
 
@@ -371,15 +413,37 @@ status promote_after_removal(const context& ctx, const instance& i, std::uint64_
   return failover::promote_replica(ctx, internal_caller("healing"), judged->front(), how);
 }
 
+status fail_over_surrendered(const context& ctx, const caller& by, const instance& i,
+                             std::uint64_t down_ms) {
+  const failover::promotion how{.assumed = {{}, down_ms, true},
+                                .is_owner_back = [] { return false; }};
+  const auto s = ctx.server().local_view();
+  const auto judged = failover::plan_failover(ctx, *s, {i}, how.assumed, failover::stage::failover);
+  MUSTER_TRY(judged);
+  if (!judged->front().outcome.is_possible())
+    return fail(errc::refused, judged->front().outcome.reason);
+  const auto owner = s->row<member>({}, {i.owner.value}).value_or(member{});
+  return member_failover(ctx, by, owner, how).hand_over(*s, judged->front());
+}
+
 void heal(const context& ctx, const member& lost, const std::function<bool()>& is_back,
           const std::function<void(status)>& then) {
   const failover::promotion how{
       .assumed = {{lost.id()}, failover::silent_ms_of(ctx, lost.id()), true},
       .is_owner_back = is_back};
   const auto s = ctx.server().local_view();
-  const auto judged = failover::plan_failover(ctx, *s, healable_on(*s, lost), how.assumed,
-                                              failover::stage::failover);
-  if (!judged) return then(judged.error());
+  auto waiting = healable_on(*s, lost);
+  std::erase_if(waiting, [](const instance& i) { return instances_in_failover().get(i.head.id); });
+  // The verdicts and the failovers of single instances have their own warnings.
+  const auto record_start = [&](const status& begun) {
+    reconcile::record_job({"begin the failover of " + lost.name},
+                          begun ? ok() : fail(errc::refused, begun.error().detail),
+                          std::chrono::minutes(1));
+    if (!begun) then(begun);
+  };
+  const auto judged =
+      failover::plan_failover(ctx, *s, waiting, how.assumed, failover::stage::failover);
+  if (!judged) return record_start(judged.error());
   // No warning is raised here: the protection monitor warns about each instance that cannot fail
   // over.
   if (std::ranges::none_of(*judged, [](const assessed& one) { return one.outcome.is_possible(); }))
@@ -393,7 +457,7 @@ void heal(const context& ctx, const member& lost, const std::function<bool()>& i
         waits.complete(done);
         return done;
       });
-  if (!begun) then(begun.error());
+  record_start(begun ? ok() : begun.error());
 }
 
 }  // namespace muster::workflows

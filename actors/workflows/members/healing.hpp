@@ -24,11 +24,17 @@ result<node::operation> heal_at_request(const context& ctx, const caller& by, co
 struct promotion_request {
   member_id from{};  ///< the member whose replica to promote; unset selects the best replica
   bool starts = true;
+  bool is_owner_off = false;  ///< the operator knows that the owner is off, so its lease is ignored
 };
-/// Promotes a replica of one instance whose member is offline or was removed, as an operation.
+/// Promotes a replica of one instance whose member is offline or was removed, as an operation. On
+/// the owner, also promotes the replica of an instance for which `has_failed_owner` holds.
 /// @errors errc::bad_request
 result<node::operation> promote_at_request(const context& ctx, const caller& by, const instance& i,
                                            const promotion_request& asked);
+/// Fails over an instance that this member has surrendered. Blocks.
+/// @param down_ms how long the instance has not run
+status fail_over_surrendered(const context& ctx, const caller& by, const instance& i,
+                             std::uint64_t down_ms);
 
 /// Puts a lost member that is online again back into service, with the instances that have not
 /// failed over yet. Acts only while some members run an older release, because a member that runs a

@@ -2,13 +2,17 @@
 
 #include "actors/instances/priorities.hpp"
 #include "actors/rpc/parallel.hpp"
+#include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/move_state.hpp"
+#include "schemas/problems/warning_types.hpp"
 #include "schemas/projects.hpp"
 #include "storage/owners/hanging_pools.hpp"
 #include "storage/threads/waits.hpp"
+
+#include <algorithm>
 
 namespace muster::workflows {
 
@@ -44,6 +48,19 @@ status clear_lost_state(const context& ctx, const caller& by) {
 status change_own_state(const context& ctx, const caller& by, member_state from, member_state to) {
   const auto done = ctx.submit(by, turn_member{ctx.server().self(), from, to});
   return done ? ok() : status(done.error());
+}
+
+bool is_in_rolling_maintenance(const state_view& s, member_id id) {
+  const auto plan = s.only<maintenance_plan>();
+  return plan && !plan->has_ended() && plan->turn.on == id && plan->turn.evacuates;
+}
+
+bool has_tenant_fault(const state_view& s, const instance& i) {
+  return state::is_restricted(s.row<project>({}, {i.head.project.value}).value_or(project{})) &&
+         std::ranges::any_of(s.referring<warning>(by_subject(key_of(i))), [&](const warning& w) {
+           return w.type == warning_type::start_failed && w.location == i.owner &&
+                  w.status != warning_status::resolved && !w.needs_operator;
+         });
 }
 
 status check_pools_answer(const context& ctx, const instance& i, bool is_root_only) {

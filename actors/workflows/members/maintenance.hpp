@@ -17,6 +17,12 @@ status clear_lost_state(const context& ctx, const caller& by);
 /// @errors errc::changed if the member is not in the state `from`
 status change_own_state(const context& ctx, const caller& by, member_state from, member_state to);
 
+/// Returns whether a plan of `muster maintain` has evacuated the member, or is doing so.
+bool is_in_rolling_maintenance(const state_view& s, member_id id);
+/// Returns whether the instance's start has failed for a reason that its restricted project has to
+/// remove.
+bool has_tenant_fault(const state_view& s, const instance& i);
+
 /// Fails if a disk of the instance is in a pool that hangs on this member. Work on that instance
 /// would delay the work on all others.
 /// @param is_root_only ignores the volumes, which a stop does not access

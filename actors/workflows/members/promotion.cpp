@@ -2,6 +2,7 @@
 
 #include "actors/node/secrets.hpp"
 #include "actors/replicas/stored_replicas.hpp"
+#include "actors/workflows/failover/start_obstacles.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "schemas/attached_volumes.hpp"
@@ -68,7 +69,8 @@ void warn_of_loss(const context& ctx, const caller& by, const state_view& s, con
            " still has stays there for a week, and can be restored as a copy with: muster undelete";
   else if (!awaits_promotion(i))
     text += " The files with those writes stay on " + lost + " for a week. When " + lost +
-            " is back, restore them as a copy with: muster undelete";
+            (ctx.online().contains(i.owner) ? " can read them again" : " is back") +
+            ", restore them as a copy with: muster undelete";
   // Below this level, the new failover reuses the last warning, which may be acknowledged.
   if (!supports(s, feature::problem_records))
     warn_on_error(ctx.submit(by, settle_warning{warning_type::failed_over, from.on, key_of(i)}),
@@ -114,6 +116,7 @@ status commit_promotion(const context& ctx, const caller& by, const state_view& 
   if (how.assumed.lost.contains(i.owner)) notes[origin_key] = origin_on_leaving(s, i, lost);
   MUSTER_TRY(workflows::edit_config(ctx, by, key_of(i), notes));
   if (how.is_owner_back()) return fail(errc::conflict, "Cluster member " + lost.name + " is back");
+  MUSTER_TRY(prepare_target_member(ctx, by, i, from.on, how.assumed.is_requested));
   heal_instance command{key_of(i), from.on, i.generation, from.loss_ms,
                         promoted_volumes(s, i, from)};
   if (how.assumed.is_requested && supports(s, feature::requested_promotions)) {
@@ -144,6 +147,26 @@ status check_level_allows(const state_view& s, const instance& i, const replica_
 }
 
 }  // namespace
+
+status prepare_target_member(const context& ctx, const caller& by, const instance& i,
+                             member_id target, bool ignores_groups) {
+  const auto s = ctx.server().local_view();
+  const auto on = s->row<member>({}, {target.value});
+  if (!on) return fail(errc::not_found, "Cluster member not found");
+  // The failover of another member may have used the target since this failover was planned.
+  if (const auto why = first_text(record_obstacles(*s, i, *on), {obstacle_kind::placement_group});
+      !why.empty() && !ignores_groups)
+    return fail(errc::changed, on->name + ": " + why);
+  if (on->state != member_state::evacuated || is_lost(*on)) return ok();
+  const auto turned = ctx.submit(by, turn_member{target, on->state, member_state::created});
+  if (!turned) return turned.error().code == errc::changed ? ok() : status(turned.error());
+  const auto text = on->name + " is in service again, because no other member could run " + i.name;
+  ctx.log("warning", text);
+  ignore_error(ctx.submit(by, raise_warning{warning_type::evacuation_overruled, target, key_of(*on),
+                                            text, severity::high}),
+               "the log has the same text");
+  return ok();
+}
 
 /// Each member with a replica is tried twice. A member that is asked to start from one version of
 /// its replica may receive a newer version first, which makes the attempt fail.

@@ -14,6 +14,11 @@ struct promotion {
   std::function<bool()> is_owner_back;
 };
 
+/// Checks a last time that the instance's placement group allows the target, and returns an
+/// evacuated target to service. Blocks the calling thread.
+status prepare_target_member(const workflows::context& ctx, const workflows::caller& by,
+                             const instance& i, member_id target, bool ignores_groups = false);
+
 /// Promotes the best replica of the verdict, or the next best if a replica cannot be opened. The
 /// instance must no longer run on its owner. Blocks the calling thread.
 /// @errors errc::unavailable, errc::changed

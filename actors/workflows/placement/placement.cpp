@@ -9,6 +9,7 @@
 #include "actors/state/device_pool.hpp"
 #include "actors/state/groups.hpp"
 #include "actors/state/volumes.hpp"
+#include "actors/workflows/failover/start_obstacles.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/placement/image_architectures.hpp"
 #include "actors/workflows/placement/vm_support.hpp"
@@ -340,6 +341,7 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
   auto restrictions = scheduler::wish_of(s, what);
   restrictions.away_from = what.owner;
   restrictions.unsuitable = request.unsuitable;
+  restrictions.unsuitable.append_range(failover::defective_members(s, what));
   if (request.made) return named_member(s, target, restrictions.allowed_groups, what);
   MUSTER_TRY(target.empty() ? ok() : check_may_target(s, by, what.head.project));
   scheduler::placement_wish asked{what.head.project, what.name, restrictions};

@@ -2,6 +2,7 @@
 #include "actors/replicas/outgoing_syncs.hpp"
 #include "actors/workflows/members/failover_targets.hpp"
 #include "actors/workflows/members/healing.hpp"
+#include "actors/workflows/members/surrender.hpp"
 #include "http/resources/failover/failover_json.hpp"
 #include "http/resources/failover/selection.hpp"
 #include "http/resources/failover/volume_replicas.hpp"
@@ -70,6 +71,7 @@ response change_replica(api& a, const request& r) {
   const auto named = body->text("member");
   const bool starts = body->flag("start", true);
   const bool is_full = body->flag("full");
+  const bool is_owner_off = body->flag("member_is_off");
   const auto read = a.server().read(node::freshness::strict);
   if (!read) return error(read.error());
   const auto& s = *read->state;
@@ -86,7 +88,11 @@ response change_replica(api& a, const request& r) {
   if (action == "sync") return begin_sync(a, r, s, *i, on, is_full);
   if (action != "promote")
     return error(400, "Unknown action \"" + action + "\": use sync or promote");
-  return api::begun(workflows::promote_at_request(a.work(), a.for_whom(r), *i, {on, starts}));
+  // Only the owner can confirm that its copy has stopped.
+  if (a.work().online().contains(i->owner) && workflows::has_failed_owner(s, *i))
+    if (auto there = a.passed_to_owner(r, s, *i)) return *std::move(there);
+  return api::begun(
+      workflows::promote_at_request(a.work(), a.for_whom(r), *i, {on, starts, is_owner_off}));
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "http/resources/failover/failover_json.hpp"
 
+#include "actors/workflows/members/surrender.hpp"
 #include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
@@ -37,6 +38,7 @@ void write_verdicts(json_writer& w, const state_view& s,
     w.begin_object().field("name", row.name).field("project", project_name(s, row.head.project));
     w.field("member", awaits_promotion(row) ? "" : member_name_in(s, row.owner));
     w.field("held", !check_nothing_held(s, row));
+    w.field("member_has_failed", workflows::has_failed_owner(s, row));
     w.field("protected", outcome.is_protected).field("possible", outcome.is_possible());
     w.field("to", member_name_in(s, outcome.target)).field("recreates", outcome.recreates);
     w.key("loss_seconds");

@@ -3,11 +3,14 @@
 #include "actors/node/node.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/healing_conditions.hpp"
+#include "actors/state/planned_stops.hpp"
 #include "http/message/envelope.hpp"
 #include "http/resources/failover/selection.hpp"
 #include "http/resources/maintenance/plan_json.hpp"
 #include "http/resources/resources.hpp"
 #include "http/routing/api.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "schemas/features.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
 
@@ -66,17 +69,36 @@ api::change change_maintenance(const request& r, const state_view& s) {
   return {store_progress{*plan}, plan_response(s, *plan)};
 }
 
+response resume_failover(api& a, const request& r) {
+  const auto notes = maintenance::resume_failover(a.work(), a.for_whom(r));
+  if (!notes) return error(notes.error());
+  return sync(json_writer().begin_object().field("warnings", *notes).end_object().take());
+}
+
 response change_failover(api& a, const request& r) {
+  constexpr std::int64_t duration_s_default = 3600;
+  constexpr std::int64_t duration_s_max = 604'800;
   const auto body = json_object::parse(r.body);
   if (!body) return error(body.error());
   const bool suspends = body->flag("suspended");
   if (!body->has("suspended") || !body->good())
     return error(400, "The field \"suspended\" must be true or false");
-  if (!suspends) return a.submitted(r, set_config{{{fence::suspended_key, ""}}, {}});
-  if (auto may = require_current_level(*a.server().local_view(), "suspend failover"); !may)
-    return error(may.error());
-  const auto done = maintenance::suspend_failover(a.work(), a.calls(), a.for_whom(r));
-  return done ? empty_sync() : error(done.error());
+  const auto duration_s = body->number("duration", duration_s_default);
+  if (!body->good() || duration_s < 1 || duration_s > duration_s_max ||
+      (!suspends && body->has("duration")))
+    return error(400, "Invalid duration: a suspension lasts for 1 to 604800 seconds");
+  if (!suspends) return resume_failover(a, r);
+  const auto s = a.server().local_view();
+  if (auto may = require_current_level(*s, "suspend failover"); !may) return error(may.error());
+  std::optional<std::uint64_t> end_ms;
+  if (supports(*s, feature::planned_stops))
+    end_ms = (wall_ms() / 1000 + 1 + static_cast<std::uint64_t>(duration_s)) * 1000;
+  else if (body->has("duration"))
+    return error(400, "Cannot limit the suspension: upgrade all cluster members first");
+  const auto done = maintenance::suspend_failover(a.work(), a.calls(), a.for_whom(r), end_ms);
+  if (!done) return error(done.error());
+  const auto until = end_ms ? fence::utc_time_text(*end_ms) : "";
+  return sync(json_writer().begin_object().field("until", until).end_object().take());
 }
 
 }  // namespace

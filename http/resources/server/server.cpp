@@ -8,6 +8,8 @@
 #include "actors/oidc/tokens.hpp"
 #include "actors/pools/pool_driver.hpp"
 #include "actors/pools/volumes/server_folders.hpp"
+#include "actors/state/healing_conditions.hpp"
+#include "actors/state/planned_stops.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/networks/applied_changes.hpp"
@@ -224,6 +226,9 @@ status check_transfer_keys(const state_view& s, const string_map& sent) {
   if (const std::string key = "instances.placement.tie_break";
       s.cluster_level() < levels::seventh && value_in(sent, key) == "random")
     return fail(errc::bad_request, "Cannot set " + key + ": upgrade all cluster members first");
+  if (const std::string key = fence::grace_key;
+      s.cluster_level() < levels::seventh && !value_in(sent, key).empty())
+    return fail(errc::bad_request, "Cannot set " + key + ": upgrade all cluster members first");
   if (s.only<cluster>().value_or(cluster{}).level >= levels::sixth) return ok();
   for (const std::string key :
        {"network.hwaddr_pattern", "cluster.move_bandwidth", "cluster.sync_bandwidth",
@@ -357,6 +362,13 @@ response change_config(api& a, const request& r) {
     }
     drop_unchanged(change.changes, stored.config);
     drop_unchanged(change.own_changes, own);
+    if (!value_in(change.changes, fence::suspended_until_key).empty())
+      return error(400, "Cannot set cluster.healing_suspended_until: run muster failover suspend");
+    // A suspension that is set or unset directly has no end.
+    if (stored.config.contains(fence::suspended_until_key) &&
+        (change.changes.contains(fence::suspended_key) ||
+         (!is_put && sent.contains(fence::suspended_key))))
+      change.changes[fence::suspended_until_key] = "";
     if (change.changes.empty() && change.own_changes.empty()) return empty_sync();
     if (is_put || !q.header("if-match").empty()) change.expected = stored.head.modified;
     auto moves = volumes_before(change.own_changes, own);

@@ -107,19 +107,17 @@ class Judge:
         due = {key: due_s for key, subject in self.subjects.items() if (due_s := situation.due_s(subject)) < math.inf}
         displaced = [f"{key} after {due_s:.0f} s" for key, due_s in due.items() if due_s]
         trial.log(f"    {cause}; {len(due)} of {len(self.subjects)} protected instances must run; due elsewhere: {', '.join(displaced) or 'none'}")
-        waiting, reasons = dict(due), {}
+        reasons = {}
 
         def problems():
             meanwhile()
-            for key in list(waiting):
+            for key in due:
                 reason = self.why_down(key, situation)
                 if reason != reasons.get(key, ""):
                     trial.log(f"    after {time.time() - started:.0f} s, {key} {reason or 'runs'}")
                 reasons[key] = reason
                 if reason:
                     yield f"{key} does not run although the rule of availability covers it: {cause}"
-                else:
-                    del waiting[key]
         trial.expect(FEATURE, problems, max(0, started + max(due.values(), default=0) - time.time()) + trial.deadline_s / 2)
 
     def why_down(self, key, situation):
@@ -135,9 +133,8 @@ class Judge:
         result = execute(owner.client(), key, PROBE, timeout_s=10)
         return "" if result else f"is on {location}, where a command {result}"
 
-    def early_failovers(self, situation, started):
-        self.trial.failovers.poll()
-        for failover in self.trial.failovers.recent:
+    def early_failovers(self, situation, started, ended=math.inf):
+        for failover in (failover for failover in self.trial.failovers.recent if failover.time < ended):
             subject = self.subjects.get(failover.instance)
             if subject and failover.source in subject.owner.names and failover.time - started < situation.earliest_failover_s(subject) - CLOCK_MARGIN_S:
                 yield (f"{failover.instance} failed over after {failover.time - started:.0f} s, but had to wait for "
@@ -145,7 +142,6 @@ class Judge:
 
     def overstated_losses(self):
         """The replicas were current at the survey. Time in which no server had power is no loss."""
-        self.trial.failovers.poll()
         return [f"the failover of {failover.instance} announces a loss from {self.surveyed - failover.lost_since:.0f} s before its last sync"
                 for failover in self.trial.failovers.recent
                 if failover.instance in self.markers and failover.lost_since and failover.lost_since < self.surveyed - LOSS_MARGIN_S]

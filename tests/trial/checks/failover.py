@@ -37,13 +37,14 @@ class Failovers:
     def fault_starts(self, *servers):
         self.fault_times.update(dict.fromkeys(servers, time.time()))
 
-    def poll(self):
+    def poll(self, timeout_s=0.1):
+        """Reads the new events, until no event arrives for `timeout_s`."""
         try:
             events = WebSocket.unix(self.cluster[0].socket, f"/1.0/events?type=lifecycle&all-projects=true&since={self.last_event}")
         except (OSError, EOFError, AssertionError) as error:
             raise Unavailable(f"the events cannot be read: {error}") from error
         with contextlib.closing(events), contextlib.suppress(TimeoutError):
-            events.sock.settimeout(0.1)
+            events.sock.settimeout(timeout_s)
             while True:
                 self.add(json.loads(events.read()[1]))
 

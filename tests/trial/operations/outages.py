@@ -23,6 +23,7 @@ from . import cluster, instances, maintenance
 GRACE_S = 25
 MAINTENANCE_STEPS = ("check", "evacuate", "command", "reboot", "health", "restore", "replicas")
 STEP_TIMEOUT_S = 45
+EVENT_TIMEOUT_S = 2  # a member that has just started is slow to send its events
 REPLICATED = {"cluster.healing": "replica", "cluster.replicas": "1"}
 
 
@@ -86,9 +87,10 @@ class Outage:
         server.cut_power()
 
     def recover(self):
-        """Starts the servers that are down, and waits for the cluster."""
+        """Starts the servers that are down, waits for the cluster, and reads the failovers."""
         power_on_all([server for server in self.servers if not server.is_running()])
         self.trial.expect("members", self.trial.busy_members)
+        self.trial.expect("members", lambda: self.trial.failovers.poll(EVENT_TIMEOUT_S) or [])
 
     def action(self, text, perform, *effects):
         def perform_and_recover():
@@ -96,7 +98,6 @@ class Outage:
             self.recover()
             if self.grace_s is not None:
                 self.set_grace(None)
-            self.trial.expect("members", lambda: self.trial.failovers.poll() or [])
             return Result(SUCCEEDED)
 
         def afterwards():
@@ -152,8 +153,10 @@ def fail_disk(user):
         case.strike(server, kinds=harms.LOST_DISK)
         device.shrink_device()
         situation = case.expect_running("the disk of a pool has failed in a running server", {}, [(server, pool)])
-        case.trial.expect(availability.FEATURE, lambda: case.judge.early_failovers(situation, case.started), 0)
         case.cut_power_for_repair(server)
+        repaired = time.time()
+        case.recover()
+        case.trial.expect(availability.FEATURE, lambda: case.judge.early_failovers(situation, case.started, repaired), 0)
     return case.action(f"a failure of the disk of {pool} on {server.name}", perform)
 
 
@@ -330,6 +333,7 @@ def lose_server_during_maintenance(user):
         if lost is other:
             case.trial.expect(availability.FEATURE, lambda: work.serve_reboots() or [
                 f"{problem} although {cause}" for problem in members_out_of_service(case.trial, [maintained])])
+            case.expect_running(cause, {lost: Condition.LOST}, meanwhile=work.serve_reboots)
         work.end()
     return case.action(f"a power loss of {lost.name} at the step {step} of the maintenance of {maintained.name}", perform)
 

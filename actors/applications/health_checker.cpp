@@ -40,6 +40,9 @@ struct checked_run {
   std::uint64_t failures = 0;
   std::uint64_t number = 0;  ///< see `container_run`
   bool is_probing_health = false;
+  /// Why the container is unhealthy, until that is reported. Each failed check tries again.
+  std::string unreported_failure{};
+  bool is_reporting = false;
   std::optional<status> answer{};
   readiness ready{"it is starting"};
   /// The last readiness probe failed; only a second failure in a row counts.
@@ -54,10 +57,10 @@ struct checked_run {
   }
 };
 
-/// Records the result of a health check. Returns why the container is unhealthy, if it has just
-/// become unhealthy. A starting container is probed more often than its interval, but its failures
-/// count only once in each interval, and not before the start period has ended.
-std::string record_health(checked_run& run, const health_check& how, const status& result) {
+/// Records the result of a health check. A starting container is probed more often than its
+/// interval, but its failures count only once in each interval, and not before the start period has
+/// ended.
+void record_health(checked_run& run, const health_check& how, const status& result) {
   const auto now = clock::now();
   const std::chrono::seconds interval(how.interval_s);
   const bool is_starting = run.health == "starting";
@@ -65,15 +68,16 @@ std::string record_health(checked_run& run, const health_check& how, const statu
   if (result) {
     run.failures = 0;
     run.health = "healthy";
-    return {};
+    run.unreported_failure.clear();
+    return;
   }
   if (is_starting &&
       (now - run.began < std::chrono::seconds(how.start_s) || now - run.last_counted < interval))
-    return {};
+    return;
   run.last_counted = now;
-  if (++run.failures != how.retries) return {};
+  if (++run.failures != how.retries) return;
   run.health = "unhealthy";
-  return result.error().detail;
+  run.unreported_failure = result.error().detail;
 }
 
 /// @param collects_output for each instance, whether it is an application container
@@ -120,6 +124,13 @@ public:
     if (!run) return;
     run->is_probing_readiness = false;
     record_readiness(*run, m.found);
+  }
+
+  void record(const unhealthy_handled& m) {
+    auto* run = find(m.of);
+    if (!run) return;
+    run->is_reporting = false;
+    if (m.is_reported) run->unreported_failure.clear();
   }
 
   void record(const health_stored& m) {
@@ -218,9 +229,8 @@ private:
     const auto box = [&] {
       return instances::container_of(*me.view, row, ctx_.server().data_dir());
     };
-    std::string why_unhealthy;
-    if (const auto answer = std::exchange(run.answer, {}); answer && one.check)
-      why_unhealthy = record_health(run, *one.check, *answer);
+    const auto answer = std::exchange(run.answer, {});
+    if (answer && one.check) record_health(run, *one.check, *answer);
     // Each probe needs a thread of its own, because it enters the container's network namespace.
     if (one.check && clock::now() >= run.due && !std::exchange(run.is_probing_health, true))
       workers_.request("health probe of " + row.name,
@@ -237,7 +247,9 @@ private:
                        });
     if (one.check || row.status == instance_status::running)
       store(me, row, one.check ? run.health : "", run.ready);
-    if (!why_unhealthy.empty()) restart_unhealthy(me, row, run.init, why_unhealthy);
+    if (answer && one.check && !run.unreported_failure.empty() &&
+        !std::exchange(run.is_reporting, true))
+      restart_unhealthy(me, row, of, run.init, run.unreported_failure);
   }
 
   static void record_readiness(checked_run& run, readiness found) {
@@ -264,23 +276,26 @@ private:
 
   /// Raises a warning, and restarts the unhealthy container if its restart policy allows that.
   /// Sends the stop signal first, and kills the container if it does not exit.
-  void restart_unhealthy(const acting_member& me, const instance& row, pid_t init,
-                         const std::string& why) {
+  void restart_unhealthy(const acting_member& me, const instance& row, const container_run& of,
+                         pid_t init, const std::string& why) {
     const raise_warning warning{warning_type::application_unhealthy, me.self, key_of(row), why,
                                 severity::moderate};
     const bool restarts = instances::should_restart(row, expand(*me.view, row).config, true);
-    // A run becomes unhealthy at most once before it recovers, which bounds these tasks.
-    workers_.run("restart of " + row.name, [&ctx = ctx_, warning, restarts, key = key_of(row),
-                                            init] {
-      const auto by = internal_caller("health");
-      // Restart only if the warning was committed: without a quorum, the container would not be
-      // started again.
-      if (!ctx.submit(by, warning) || !restarts) return;
-      const auto is_same_run = [&] { return ctx.drivers().processes->pid_of(key.id) == init; };
-      if (is_same_run() && !ctx.order(by, key, instances::orders::restart{false, stop_timeout_s}) &&
-          is_same_run())
-        ctx.drivers().processes->kill(key.id);
-    });
+    workers_.request("restart of " + row.name, unhealthy_handled{of},
+                     [&ctx = ctx_, warning, restarts, key = key_of(row), of, init] {
+                       const auto by = internal_caller("health");
+                       // Restart only if the warning was committed: without a quorum, the container
+                       // would not be started again.
+                       if (!ctx.submit(by, warning)) return unhealthy_handled{of};
+                       const auto is_same_run = [&] {
+                         return ctx.drivers().processes->pid_of(key.id) == init;
+                       };
+                       if (restarts && is_same_run() &&
+                           !ctx.order(by, key, instances::orders::restart{false, stop_timeout_s}) &&
+                           is_same_run())
+                         ctx.drivers().processes->kill(key.id);
+                       return unhealthy_handled{of, true};
+                     });
   }
 
   const context& ctx_;
@@ -311,7 +326,8 @@ health_checks_handle::behavior_type health_checks_actor(health_checks_handle::po
           [=](const health_probed& m) { checks->record(m); },
           [=](const readiness_probed& m) { checks->record(m); },
           [=](const containers_polled& m) { checks->check_pool(m, *changes); },
-          [=](const health_stored& m) { checks->record(m); }};
+          [=](const health_stored& m) { checks->record(m); },
+          [=](const unhealthy_handled& m) { checks->record(m); }};
 }
 
 reconcile::change_counter subscribe_health_checks(reconcile::subscriptions& to) {

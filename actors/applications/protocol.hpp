@@ -50,10 +50,15 @@ struct containers_polled {
 struct health_stored {
   object_id instance;
 };
+/// A worker has tried to report that a container is unhealthy, and to restart the container.
+struct unhealthy_handled {
+  container_run of;
+  bool is_reported = false;
+};
 using health_checks_handle =
     caf::typed_actor<caf::reacts_to<check_applications>, caf::reacts_to<health_probed>,
                      caf::reacts_to<readiness_probed>, caf::reacts_to<containers_polled>,
-                     caf::reacts_to<health_stored>>;
+                     caf::reacts_to<health_stored>, caf::reacts_to<unhealthy_handled>>;
 
 }  // namespace muster::workflows
 
@@ -64,3 +69,4 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::readiness_probed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::rollouts_advanced)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::containers_polled)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::health_stored)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::unhealthy_handled)

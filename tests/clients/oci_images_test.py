@@ -7,7 +7,9 @@ import re
 import ssl
 import tempfile
 import threading
+import time
 import unittest
+from unittest import mock
 
 from image_builder import damage, has_intact_file
 from incus_test import Incus
@@ -235,6 +237,35 @@ class OciImages(unittest.TestCase):
             self.pull(f"https://me:second@{host}", "two")
             self.registry.make("one", [], *command("echo newer"))
             self.assertIn("refreshed successfully", self.incus("image", "refresh", "one"))
+
+
+class WithoutQuorum(unittest.TestCase):
+    def test_container_that_became_unhealthy_is_restarted_when_the_quorum_returns(self) -> None:
+        registry = Registry(tempfile.mktemp(prefix="registry."))
+        self.addCleanup(registry.close)
+        self.enterContext(mock.patch.dict(os.environ, SSL_CERT_FILE=registry.certificate))
+        registry.serve()
+        registry.make("app", [busybox()], *command("touch /tmp/well" + KEEP_RUNNING), over="")
+        cluster = self.enterContext(Cluster(3))
+        cluster.wait_voters(3)
+        api = cluster[0].unix(120)
+        api.done("POST", "/1.0/instances?target=n1", {
+            "name": "app", "start": True, "source": {"type": "image", "protocol": "oci", "server": registry.url, "alias": "app"},
+            "config": {"oci.healthcheck": "test -e /tmp/well", "oci.healthcheck.interval": "1", "oci.healthcheck.retries": "1"}})
+
+        def pid() -> int:
+            return (api.get("/1.0/instances/app/state").metadata or {}).get("pid", 0)
+
+        wait_for(lambda: api.get("/1.0/instances/app").metadata["config"].get("volatile.health") == "healthy", 60, 0.2)
+        old = pid()
+        for member in cluster.members[1:]:
+            member.kill()
+        time.sleep(5)  # a write that the leader still accepts would be committed later
+        os.unlink(f"/proc/{old}/root/tmp/well")
+        time.sleep(15)  # longer than a write waits for a leader
+        for member in cluster.members[1:]:
+            member.start()
+        wait_for(lambda: pid() not in (-1, 0, old), 90, 0.5)
 
 
 if __name__ == "__main__":

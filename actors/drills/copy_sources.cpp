@@ -13,6 +13,7 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/replica_damage.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/vault_plan.hpp"
 #include "storage/data_layout.hpp"
@@ -156,12 +157,9 @@ status check_copied_files(rehearsal& drill, const instances::sync_manifest& sync
                                           list ? list->seed : 0, drill.keep_going);
     if (same) continue;
     if (same.error().code != errc::corrupt) return fail(errc::busy, same.error().detail);
-    const auto in = project_name(*drill.ctx.server().local_view(), drill.row.head.project);
-    return fail(errc::corrupt, "the replica is damaged: " + same.error().detail +
-                                   (n == 0 ? "" : " (in a volume)") +
-                                   ". To repair the replica, run: muster replica sync --full " +
-                                   drill.row.name +
-                                   (in == default_project ? "" : " --project " + in));
+    return fail(errc::corrupt,
+                damaged_replica_text + same.error().detail + (n == 0 ? "" : " (in a volume)") +
+                    ". muster repairs the replica with a full sync: check this member's disk");
   }
   return ok();
 }
@@ -169,7 +167,7 @@ status check_copied_files(rehearsal& drill, const instances::sync_manifest& sync
 /// Returns the space that a copy of the replica takes. A clone of a subvolume takes none.
 result<std::uint64_t> bytes_to_copy(const std::string& store) {
   const auto sync = instances::load_sync_manifest(store, instances::manifest_name);
-  if (!sync) return fail(errc::corrupt, "the replica is damaged: " + sync.error().detail);
+  if (!sync) return fail(errc::corrupt, damaged_replica_text + sync.error().detail);
   std::uint64_t bytes = 0;
   for (const auto& part : instances::mirror_parts(*sync))
     if (!sync->mark.empty() && !part.is_snapshot)

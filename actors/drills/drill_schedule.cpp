@@ -1,6 +1,7 @@
 #include "actors/drills/drill_schedule.hpp"
 
 #include "actors/drills/drills.hpp"
+#include "actors/drills/replica_repairs.hpp"
 #include "actors/drills/sandbox.hpp"
 #include "actors/reconcile/job_failures.hpp"
 #include "actors/reconcile/member_tasks.hpp"
@@ -140,7 +141,9 @@ result<bool> reconcile_drills(const workflows::context& ctx, skipped_drills& ski
 
 workflows::periodic_settings make_drill_schedule(const workflows::context& ctx,
                                                  raft::stop_member stop) {
-  const auto pass = [&ctx, last_error = std::string(), skipped = skipped_drills()]() mutable {
+  const auto pass = [&ctx, last_error = std::string(), skipped = skipped_drills(),
+                     repairs = replica_repairs()]() mutable {
+    repairs.repair_due(ctx);
     const auto has_run = reconcile_drills(ctx, skipped);
     reconcile::record_job({"run or clean up a drill"}, has_run ? ok() : status(has_run.error()));
     const auto error = has_run ? "" : has_run.error().detail;

@@ -20,7 +20,7 @@ class BtrfsDrills(drills_test.DrillCluster):
         result = self.expect("passed", "", "--vault", "nas", "--check", "sh -ec 'grep volume /v/file; wget -O- 127.0.0.1 | grep web; touch /v/new /new'")
         self.assertEqual(result["kind"], "restore")
 
-    def test_damaged_block_fails_until_a_full_sync(self):
+    def test_damaged_block_fails_and_is_repaired_without_a_command(self):
         shell(self.c[0], "web", "(head -c 99999 /dev/urandom; echo a-block-of-data; head -c 99999 /dev/urandom) >/v/block")
         muster(self.c[0], "replica", "sync", "web")
         target = self.target
@@ -33,7 +33,7 @@ class BtrfsDrills(drills_test.DrillCluster):
         self.c.restart(target)
         self.assertIs(self.target, target)
         self.expect("failed", "/block cannot be read")
-        muster(self.c[0], "replica", "sync", "--full", "web")
+        wait_for(lambda: "Failover drill failed" not in self.warning_types(), 120, 0.5)
         self.expect("passed")
 
     def test_each_vault_has_its_own_result_until_the_vault_is_deleted(self):

@@ -105,15 +105,19 @@ class Drills(DrillCluster):
             shell(self.c[0], "web", send.replace("PATTERN", "a7"))
         self.assertEqual([any(pattern * 32 in frame for frame in frames) for pattern in (b"\xc5", b"\xa7")], [False, True])
 
-    def test_damaged_replica_fails_with_a_warning_until_a_full_sync(self):
+    def test_damaged_replica_fails_with_a_warning_and_is_repaired_without_a_command(self):
         file = self.replica_file("file")
         for damage, text in ((lambda: file.write_text("in the vXlume\n"), "/file has the wrong content"), (file.unlink, "/file is missing")):
             damage()
             self.expect("failed", f"the replica is damaged: {text}")
-        self.assertIn("Failover drill failed", self.warning_types())
+            self.assertIn("Failover drill failed", self.warning_types())
+            wait_for(lambda: "Failover drill failed" not in self.warning_types(), 120, 0.5)
+            self.assertEqual(file.read_text(), "in the volume\n")
+
+    def test_full_sync_repairs_a_damaged_replica(self):
+        self.replica_file("file").write_text("in the vXlume\n")
         muster(self.c[0], "replica", "sync", "--full", "web")
         self.expect("passed")
-        self.assertNotIn("Failover drill failed", self.warning_types())
 
     def test_service_that_does_not_start_fails(self):
         for script, timeout_s, outcome in (("chmod -x /etc/init.d/rcS", "2", "failed"), ("chmod +x /etc/init.d/rcS", "120", "passed")):

@@ -8,7 +8,7 @@ muster_core(muster_networks_core
   LINKS muster_state_core)
 
 muster_library(muster_networks
-  SOURCES networks_actor.cpp job.cpp network_job.cpp model_builder.cpp
+  SOURCES networks_actor.cpp job.cpp network_job.cpp model_builder.cpp isolation_watch.cpp
           drivers/network_drivers.cpp drivers/parent.cpp drivers/bridge.cpp drivers/bridge_link.cpp drivers/overlay.cpp drivers/overlay_router.cpp
           drivers/overlay_uplink.cpp drivers/overlay_tunnel.cpp drivers/dhcp.cpp drivers/dns_relay.cpp drivers/host_settings.cpp drivers/stale_connections.cpp
           host/host_job.cpp host/host_survey.cpp host/overlay_host.cpp host/other_firewalls.cpp host/shared_addresses.cpp host/instance_reservations.cpp host/tunnel_watch.cpp

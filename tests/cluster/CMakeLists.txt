@@ -7,7 +7,7 @@ muster_test(dhcp_reservations_test SOURCES dhcp_reservations_test.cpp LINKS must
 muster_test(agent_command_test SOURCES agent_command_test.cpp ${CMAKE_SOURCE_DIR}/tools/agent/command.cpp LINKS muster_host_instances)
 
 # Further tests of features that CI already covers.
-set(extended acknowledged_changes durable_trash late_records lost_moves forgotten_replicas forgotten_volumes older_files older_voters recovered_copies forwarding identity addresses advisories advisories_images bounded changes restart_after_crash crowd data_dir disks disk_contents
+set(extended acknowledged_changes cut_off_addresses durable_trash late_records lost_moves forgotten_replicas forgotten_volumes older_files older_voters recovered_copies forwarding identity addresses advisories advisories_images bounded changes restart_after_crash crowd data_dir disks disk_contents
   project_restrictions container_keys evacuated_joins evacuation_plans unset_keys fresh front full_root everyday_features host_safety ids image_files
   export_buffer join_values joins keep link_names lost_relay metacharacters directory_syncs nic_rules overlay_members data_safety pool_files power private probe_memory
   protection random_changes replay replicas_in_dir_pools btrfs_syncs server_networks spreads states stops syncs trimmed_images vanish failover_order

@@ -159,6 +159,10 @@ int keep_guard(const std::string& data_dir) {
       // The end of the BGP sessions withdraws the routes to instances that may now start elsewhere.
       if (const auto bird = host_net::daemon_program(data_dir + paths::bird_pid).pid(); bird != 0)
         ::kill(bird, SIGKILL);
+      // keepalived releases the shared addresses only if it exits in order.
+      if (const auto vrrp = host_net::daemon_program(data_dir + paths::keepalived_pid).pid();
+          vrrp != 0)
+        ::kill(vrrp, SIGTERM);
     }
     sleep_ms(now < until ? std::min(until - now, valid_poll_ms) : expired_poll_ms);
   }

@@ -4,6 +4,7 @@
 #include "actors/host/net/neighbour_discovery.hpp"
 #include "actors/networks/bgp/announcements.hpp"
 #include "actors/networks/bgp/bird_process.hpp"
+#include "actors/networks/isolation_watch.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/problems/warning_types.hpp"
 
@@ -90,6 +91,7 @@ private:
     const auto routes = announcements_of(*me.view, me.self, access_.data_dir);
     if (auto why = unannounced_route(speaker, routes); !why.empty())
       speaker.problems.push_back(std::move(why));
+    speaker.is_last_resort = isolation_.should_yield(access_, me);
     const auto config = bird_config(speaker, routes);
     if (config == loaded_ && bird_.is_running()) return ok();
     auto done = bird_.load(config);
@@ -119,6 +121,7 @@ private:
 
   const member_access& access_;
   bird_process bird_;
+  isolation_watch isolation_;
   std::string loaded_;
   std::map<std::string, net::address> discovered_;  ///< the unnumbered peers, by interface
   std::map<std::string, std::chrono::steady_clock::time_point> down_since_;

@@ -60,6 +60,15 @@ std::optional<net::address> bound_address(const bgp_speaker& speaker, const net:
   return speaker.link_addresses.at(peer.interface->text());
 }
 
+/// BIRD sends a multi-exit discriminator to another AS only if the export filter has set it. A
+/// route without that attribute counts as the best.
+std::string export_rule(const bgp_speaker& speaker, bool needs_next_hop) {
+  if (!speaker.is_last_resort) return needs_next_hop ? "where defined(bgp_next_hop)" : "all";
+  return std::string("filter { ") +
+         (needs_next_hop ? "if !defined(bgp_next_hop) then reject; " : "") +
+         "bgp_med = 1000; accept; }";
+}
+
 /// Graceful restart is off, so that the peer drops the routes as soon as the connection ends.
 std::string session_config(const bgp_speaker& speaker, const net::bgp_peer& peer) {
   const auto bound = bound_address(speaker, peer);
@@ -74,10 +83,9 @@ std::string session_config(const bgp_speaker& speaker, const net::bgp_peer& peer
   if (bound) text += "  strict bind; free bind;\n";
   if (!peer.password.empty()) text += "  password \"" + peer.password + "\";\n";
   for (const int family : {4, 6})
-    text +=
-        "  ipv" + std::to_string(family) + " { import none; next hop keep; export " +
-        (peer.interface || family == peer.remote->family ? "all" : "where defined(bgp_next_hop)") +
-        (peer.interface && family == 4 ? "; extended next hop" : "") + "; };\n";
+    text += "  ipv" + std::to_string(family) + " { import none; next hop keep; export " +
+            export_rule(speaker, !peer.interface && family != peer.remote->family) +
+            (peer.interface && family == 4 ? "; extended next hop" : "") + "; };\n";
   return text + "}\n";
 }
 

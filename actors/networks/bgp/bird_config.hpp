@@ -19,7 +19,8 @@ struct bgp_speaker {
   std::vector<net::bgp_peer> peers;   ///< empty if the member does not speak BGP
   std::vector<std::string> problems;  ///< sentences about settings that have no effect
   std::map<std::string, net::address>
-      link_addresses;  ///< the own address on the interface of each unnumbered peer
+      link_addresses;           ///< the own address on the interface of each unnumbered peer
+  bool is_last_resort = false;  ///< the routers are to prefer the routes of other members
 };
 
 bgp_speaker bgp_speaker_of(const state_view& s, member_id self);

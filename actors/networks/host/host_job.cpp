@@ -7,6 +7,7 @@
 #include "actors/networks/host/server_warnings.hpp"
 #include "actors/networks/host/tunnel_watch.hpp"
 #include "actors/networks/instance_rules.hpp"
+#include "actors/networks/isolation_watch.hpp"
 #include "actors/networks/logs/acl_log.hpp"
 #include "actors/networks/logs/log_files.hpp"
 #include "actors/networks/rules/dnsmasq_arguments.hpp"
@@ -76,6 +77,13 @@ private:
     return host_net::netns(instances::router_of(access_.data_dir, local_network_name(row)));
   }
 
+  /// A fenced member's guard has stopped keepalived, which must stay stopped.
+  shared_addresses::claim claim_to_shared_addresses(const acting_member& me) {
+    using enum shared_addresses::claim;
+    const bool yields = isolation_.should_yield(access_, me);
+    return access_.is_fenced() ? none : yields ? last_resort : normal;
+  }
+
   status release_networks() {
     MUSTER_TRY(overlays_.remove());
     return encryption_.close([] { return false; });
@@ -105,7 +113,7 @@ private:
       found[{warning_type::network_rules_missing, here}] = host.error().detail;
       return true;
     }
-    overlays_.reconcile(me, overlays, *host, found);
+    overlays_.reconcile(me, overlays, *host, claim_to_shared_addresses(me), found);
     // Check the newest cluster state under WireGuard's lock: a network may have become encrypted
     // since `me.view` was taken.
     const auto closed = encryption_.close([&] {
@@ -208,6 +216,7 @@ private:
   std::string reported_listen_error_;
   server_warnings server_warnings_;
   tunnel_watch tunnels_;
+  isolation_watch isolation_;
   warning_reporter warnings_;
   std::chrono::steady_clock::time_point resolve_at_{};
 };

@@ -89,6 +89,7 @@ status overlay_host::apply(const std::string& chains, const host_model& model,
                            const firewall_openings& openings) {
   const auto name = "muster_" + sha256_hex(data_dir_).substr(0, 8);
   const auto loaded = ruleset_.reconcile({{}, {"inet", name}}, nft::table("inet " + name, chains));
+  has_rules_ = loaded.ok();
   MUSTER_TRY(loaded);
   auto opened = others_.reconcile(openings);
   auto forgotten = delete_stale_connections(model);
@@ -115,7 +116,8 @@ void overlay_host::find_duplicate_addresses(const acting_member& me, const host_
 }
 
 void overlay_host::reconcile(const acting_member& me, const std::vector<network>& overlays,
-                             const host_links& host, warning_set& found) {
+                             const host_links& host, shared_addresses::claim strength,
+                             warning_set& found) {
   host_model model{me.self, {}, {}, {}};
   if (!overlays.empty()) model.hosts = state::member_hosts(*me.view);
   std::set<net::address> of_members;
@@ -140,6 +142,8 @@ void overlay_host::reconcile(const acting_member& me, const std::vector<network>
   if (!done)
     found[{warning_type::network_rules_missing, {table::member, {}, {me.self.value}}}] =
         done.error().detail;
+  // A member whose rules are missing cannot deliver the traffic.
+  task.strength = has_rules_ ? strength : std::max(strength, shared_addresses::claim::last_resort);
   auto problems = shared_.reconcile(task, host);
   find_duplicate_addresses(me, model, host, problems);
   for (const auto& [address, why] : problems)

@@ -16,9 +16,10 @@ public:
   explicit overlay_host(std::string data_dir);
   /// Updates the host's rules and shared addresses.
   /// @param overlays the networks that this member serves; if empty, everything is removed
+  /// @param strength how this member claims the shared addresses, if its rules are in force
   /// @param found receives warnings about whatever could not be applied
   void reconcile(const acting_member& me, const std::vector<network>& overlays,
-                 const host_links& host, warning_set& found);
+                 const host_links& host, shared_addresses::claim strength, warning_set& found);
   /// Removes all rules and shared addresses, for a member that was removed from its cluster.
   status remove();
   [[nodiscard]] const shared_addresses& shared() const { return shared_; }
@@ -33,6 +34,7 @@ private:
 
   std::string data_dir_;
   host_net::maintained_ruleset ruleset_;
+  bool has_rules_ = false;
   other_firewalls others_;
   shared_addresses shared_;
   /// The forwards and load balancers that the host's NAT rules redirect to the routers of overlay

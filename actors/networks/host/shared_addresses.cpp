@@ -190,9 +190,15 @@ std::map<net::address, std::string> shared_addresses::reconcile(const task& want
   for (auto& [key, one] : by_link) instances.push_back(std::move(one));
   if (wanted.router_id == 0) join_ipv6_to_ipv4(instances);
   const auto router_id = wanted.router_id != 0 ? wanted.router_id : router_id_of_earlier_releases;
-  const auto rank = static_cast<std::size_t>(self - candidates.begin());
-  const auto done =
-      instances.empty() ? release() : apply(keepalived_config(instances, router_id, rank));
+  const bool has_peers =
+      !std::ranges::all_of(instances, [](const vrrp_instance& one) { return one.peers.empty(); });
+  const bool is_last_resort = wanted.strength == claim::last_resort && has_peers;
+  const auto rank = is_last_resort ? SIZE_MAX : static_cast<std::size_t>(self - candidates.begin());
+  // No member preempts another, so a low priority takes effect only after a release.
+  const bool yields = !std::exchange(is_last_resort_, is_last_resort) && is_last_resort;
+  const bool has_claims = !instances.empty() && wanted.strength != claim::none;
+  auto done = yields || !has_claims ? release() : ok();
+  if (done && has_claims) done = apply(keepalived_config(instances, router_id, rank));
   if (!done)
     for (const auto& address : wanted.addresses) problems.try_emplace(address, done.error().detail);
   return problems;

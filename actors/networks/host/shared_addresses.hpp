@@ -21,12 +21,18 @@ struct host_links {
 /// members with the role ovn-chassis, or all members if none has that role. Not thread-safe.
 class shared_addresses {
 public:
+  enum class claim : std::uint8_t {
+    normal,
+    last_resort,  ///< the member holds an address only if no other candidate takes it
+    none,
+  };
   struct task {
     member_id self;
     const std::vector<state::member_host>& hosts;
     std::set<net::address> addresses;
     /// The VRRP router id; 0 while the cluster has members of an earlier release.
     unsigned router_id = 0;
+    claim strength = claim::normal;
   };
   explicit shared_addresses(const std::string& data_dir);
 
@@ -46,6 +52,7 @@ private:
   host_net::daemon_program keepalived_;
   std::set<net::address> configured_;  ///< the addresses that keepalived may have added to the host
   std::string loaded_;                 ///< the configuration that keepalived has read
+  bool is_last_resort_ = false;
 };
 
 }  // namespace muster::networks

@@ -30,10 +30,11 @@ status begin_upper(const container& c, const std::string& tree) {
   const auto files = begin_files(tree);
   MUSTER_TRY(files);
   const bool is_new = ::mkdir(files->c_str(), 0755) == 0;
-  if ((is_new && ::chown(files->c_str(), ids->base, ids->base) == 0) ||
-      (!is_new && errno == EEXIST))
-    return ok();
-  return fail(errc::refused, "cannot create " + *files + ": " + std::strerror(errno));
+  if (!is_new && errno == EEXIST) return ok();
+  if (!is_new || ::chown(files->c_str(), ids->base, ids->base) != 0)
+    return fail(errc::refused, "cannot create " + *files + ": " + std::strerror(errno));
+  // A volume is a file system of its own, which no sync of the instance's directory reaches.
+  return storage::find_anchor(tree) ? storage::write_error_watch(tree).sync() : ok();
 }
 
 /// An overlay does not have the mount flags of its upper layer, which `block.mount_options` sets.

@@ -5,7 +5,7 @@ muster_library(muster_threads SOURCES ${sources} LINKS muster_records)
 muster_library(muster_files
   SOURCES disk/base64.cpp disk/sha256.cpp disk/disk_job.cpp disk/disk_room.cpp disk/steady_file.cpp disk/log_pace.cpp write_error_watch.cpp data_layout.cpp applied_mark.cpp disk/folder_modes.cpp identity.cpp condemned.cpp owners/provenance.cpp owners/pool_mark.cpp owners/hanging_pools.cpp owners/settled_clock.cpp owners/running_clock.cpp
           sizes/counted_folder.cpp sizes/subvolumes.cpp sizes/projects.cpp sizes/driver_limits.cpp subvolumes/readonly_snapshot.cpp subvolumes/hole_filter.cpp subvolumes/send_stream.cpp
-          driver_volumes/anchors.cpp driver_volumes/mount_points.cpp driver_pools/volume_pools.cpp driver_volumes/volumes.cpp driver_volumes/shared_disks.cpp driver_pools/volume_driver.cpp driver_pools/driver_keys.cpp
+          driver_volumes/anchors.cpp driver_volumes/mount_points.cpp driver_volumes/failed_mounts.cpp driver_pools/volume_pools.cpp driver_volumes/volumes.cpp driver_volumes/shared_disks.cpp driver_pools/volume_driver.cpp driver_pools/driver_keys.cpp
   LINKS muster_threads OpenSSL::Crypto)
 # What differs between two trees of files.
 muster_library(muster_differences

@@ -7,6 +7,7 @@
 #include "actors/instances/boot_intent.hpp"
 #include "actors/instances/current_devices.hpp"
 #include "actors/instances/drivers/settling.hpp"
+#include "actors/instances/failed_instances.hpp"
 #include "actors/instances/holding.hpp"
 #include "actors/instances/ready_state.hpp"
 #include "actors/instances/recovery/lost.hpp"
@@ -21,6 +22,8 @@
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/replica_policy.hpp"
 #include "storage/instances/exit_causes.hpp"
+#include "storage/instances/vm_faults.hpp"
+#include "storage/instances/vm_files.hpp"
 #include "storage/owners/provenance.hpp"
 
 #include <fstream>
@@ -85,10 +88,11 @@ private:
       with_.log(stopped.error().detail);
   }
 
-  /// Returns whether a crash has another cause than a failed init or the instance's own memory
-  /// limit.
+  /// Returns whether a crash has another cause than a failed init, a panic of the guest or the
+  /// instance's own memory limit.
   [[nodiscard]] bool is_killed_by_host(const instance& row, const string_map& config) const {
     const auto directory = container_directory(with_.data_dir, row.head.id);
+    if (vms::find_fault(directory + vms::run_name) == vms::vm_fault::panicked) return false;
     return has_crashed(directory) ||
            (!init_error_code(directory) &&
             !has_exceeded_memory_limit(with_.data_dir, row.head.id, what_.known.init)
@@ -116,8 +120,8 @@ private:
     const auto cause = crash_cause(container_directory(with_.data_dir, row.head.id), row);
     const bool crashed = !cause.empty();
     if (crashed) with_.log("instance " + row.name + " has crashed: " + cause);
-    const bool restarts =
-        units::flag(value_in(config, "boot.autorestart")).value_or(crashed && is_protected);
+    const bool restarts = crashed ? me && restarts_after_crash(*me->view, row)
+                                  : units::is_true(value_in(config, "boot.autorestart"));
     if (me && is_application(row.config)
             ? schedule_restart(with_, *me, row, known, what_.now_ms)
             : restarts && plan_restart(known, what_.now_ms, crashed && is_protected)) {

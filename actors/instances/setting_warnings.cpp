@@ -57,14 +57,16 @@ status check_settings_have_effect(const state_view& s, const instance& row) {
 bool is_outdated_warning(const acting_member& me, const warning& w) {
   const bool ends_with_stop = values::is_one_of(
       w.type, {warning_type::limit_not_enforced, warning_type::soft_limit_not_enforced,
-               warning_type::devices_not_applied});
+               warning_type::devices_not_applied, warning_type::vm_failed,
+               warning_type::vm_waits_for_space});
   if (!ends_with_stop &&
       !values::is_one_of(w.type,
                          {warning_type::setting_without_effect, warning_type::snapshot_failed,
                           warning_type::snapshot_unnamed, warning_type::volume_snapshot_deferred,
                           warning_type::vm_changes_not_applied, warning_type::vm_copy_not_frozen,
                           warning_type::vm_cpu_outdated, warning_type::application_exits,
-                          warning_type::application_unhealthy, warning_type::root_disk_over_size}))
+                          warning_type::application_unhealthy, warning_type::root_disk_over_size,
+                          warning_type::volume_failed}))
     return false;
   const auto row = me.view->get(w.about);
   if (const auto* v = row ? std::get_if<volume>(&*row) : nullptr) return v->owner != me.self;

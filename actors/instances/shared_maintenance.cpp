@@ -4,6 +4,7 @@
 #include "actors/instances/shared/base_images.hpp"
 #include "actors/instances/volume_maintenance.hpp"
 #include "actors/pools/volumes/shared_volumes.hpp"
+#include "actors/state/spreads/warnings.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "schemas/shared_pools.hpp"
@@ -17,6 +18,7 @@ struct shared_pool_rounds {
   std::atomic<bool> is_running = false;
   volume_rounds volumes;
   std::chrono::steady_clock::time_point next_image_check;
+  std::chrono::steady_clock::time_point next_fence_trial;
 };
 
 namespace {
@@ -56,13 +58,32 @@ status maintain_own_volume(const instances_settings& with, const row_key& key,
   return volumes::hold_to_size(state_of(with), with.data_dir, key);
 }
 
+/// Tries the fence every ten minutes, because each success changes the storage's map of clients. A
+/// fence that does not work is tried in every round.
+status try_fence(const instances_settings& with, const acting_member& me, const storage_pool& row,
+                 const storage::volume_pool& pool, shared_pool_rounds& rounds) {
+  constexpr const char* type = warning_type::shared_fence_unavailable;
+  const auto now = std::chrono::steady_clock::now();
+  if (now < rounds.next_fence_trial && !state::is_raised(*me.view, type, me.self, key_of(row)))
+    return ok();
+  auto tried = pool.driver->shared()->try_revocation(pool);
+  if (!tried && tried.error().code != errc::forbidden) return tried;
+  rounds.next_fence_trial = tried ? now + std::chrono::minutes(10) : now;
+  note(with, me, type, key_of(row), tried);
+  return ok();
+}
+
 void maintain_shared_pool(const instances_settings& with, const storage_pool& row,
                           shared_pool_rounds& rounds) {
   const auto pool = storage::shared_pool_at(paths::pool(with.data_dir, row.name));
   // An unavailable pool has a warning of its own.
-  if (!pool || !with.drivers.store->check_pool(row.name) || !with.readable()) return;
-  const auto me = with.acting();
+  if (!pool || !with.drivers.store->check_pool(row.name)) return;
+  const bool answers = storage::outage_of(*pool).empty();
+  // A fence must last, also while there is no quorum.
+  const auto renewed = answers ? pool->driver->shared()->renew_revocations(*pool) : ok();
+  const auto me = with.readable() ? with.acting() : std::nullopt;
   if (!me) return;
+  const auto tried = answers ? try_fence(with, *me, row, *pool, rounds) : ok();
   auto done = volumes::cede_shared(*me->view, with.data_dir, row, me->self);
   if (done) remove_orphaned_volumes(with, *me, rounds.volumes, row.name);
   for (const auto& v : me->view->referring<volume>(by_id(table::member, me->self)))
@@ -77,7 +98,8 @@ void maintain_shared_pool(const instances_settings& with, const storage_pool& ro
   }
   // Volumes that were still open when they were released.
   ignore_error(pool->driver->maintain(*pool), "the pool's own maintenance reports it");
-  note(with, *me, warning_type::shared_storage_outdated, key_of(row), done);
+  if (done) done = tried;
+  note(with, *me, warning_type::shared_storage_outdated, key_of(row), renewed ? done : renewed);
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "actors/instances/shared_orders.hpp"
 
+#include "actors/instances/failed_instances.hpp"
 #include "actors/instances/shared/root_disks.hpp"
 #include "actors/instances/snapshots/upkeep.hpp"
 #include "actors/pools/volumes/shared_volumes.hpp"
@@ -52,6 +53,8 @@ status attach_before(const instances_settings& with, const acting_member& me, co
 
 status attach_for_start(const instances_settings& with, const acting_member& me,
                         const instance& row) {
+  if (with.drivers.processes->pid_of(row.head.id) == 0)
+    MUSTER_TRY(reset_failed_volumes(with, *me.view, row));
   auto done = attach_shared_disks(*with.drivers.store, *me.view, with.data_dir, row, false);
   const auto home = home_of(*me.view, row.head.project, "storage.volumes");
   const auto devices = expand(*me.view, row).devices;

@@ -4,6 +4,7 @@
 #include "actors/instances/applications/program_exit.hpp"
 #include "actors/instances/drivers/image_volumes.hpp"
 #include "actors/instances/drivers/settling.hpp"
+#include "actors/instances/failed_instances.hpp"
 #include "actors/instances/holding.hpp"
 #include "actors/instances/recovery/lost.hpp"
 #include "actors/instances/recovery/positions.hpp"
@@ -84,6 +85,7 @@ void maintain_instance(const instances_settings& with, const idle_instance& one,
     if (row.status == instance_status::creating) keep_only_copy(with, *me, row);
     return;
   }
+  if (is_machine(row)) handle_vm_fault(with, *me, row);
   const auto directory = container_directory(with.data_dir, row.head.id);
   note_record(*me->view, row, directory, rounds.noted[row.head.id]);
   if (!follow_idle_instance(position_access_of(with), row))
@@ -172,6 +174,7 @@ pool_upkeep_result maintain_pool(const std::shared_ptr<const instances_settings>
     return result;
   }
   prune_rounds(*me, what, rounds);
+  handle_failed_volumes(*with, *me, what.pool);
   result.size_enforced = maintain_volumes(with, *me, what.pool, rounds, workers);
   result.gatherings = gatherings_in(with->data_dir, what.pool);
   for (const auto& one : what.instances) maintain_instance(*with, one, rounds, result.orders);

@@ -41,6 +41,11 @@ public:
   /// Makes the storage reject the connection. This takes effect before any I/O of a volume that is
   /// activated afterwards.
   [[nodiscard]] virtual status revoke(const volume_pool& pool, const std::string& client) const = 0;
+  /// Repeats the revocations that the storage would end early. The error names those that are left.
+  [[nodiscard]] virtual status renew_revocations(const volume_pool& /*pool*/) const { return ok(); }
+  /// Tries `revoke` on a connection that does not exist.
+  /// @errors errc::forbidden: it does not work; any other error leaves that open
+  [[nodiscard]] virtual status try_revocation(const volume_pool& /*pool*/) const { return ok(); }
   /// Closes this member's connection to an unmounted volume, if there is one.
   [[nodiscard]] virtual status deactivate(const volume_pool& pool, const volume_id& id) const = 0;
   /// Like `volume_driver::release`, but `reclaim` only deactivates the volume.

@@ -3,6 +3,8 @@
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/instances/vm_faults.hpp"
+#include "storage/instances/vm_files.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -88,9 +90,12 @@ bool has_crashed(const std::string& directory, int wait_ms) {
 std::string crash_cause(const std::string& directory, const instance& row) {
   // The monitor learns why QEMU or a container's init has exited only after that exit.
   constexpr int monitor_wait_ms = 2000;
-  if (has_crashed(directory, monitor_wait_ms))
-    return is_machine(row) ? "QEMU has failed, or QEMU or its monitor was killed"
-                           : "The container's LXC monitor process was killed";
+  if (has_crashed(directory, monitor_wait_ms)) {
+    if (!is_machine(row)) return "The container's LXC monitor process was killed";
+    const auto fault = vms::find_fault(directory + vms::run_name);
+    return fault && vms::is_crash(*fault) ? vms::describe_fault(*fault)
+                                          : "QEMU has failed, or QEMU or its monitor was killed";
+  }
   if (is_machine(row) || is_application(row.config)) return "";
   if (const auto code = init_error_code(directory))
     return "The container's init process has failed with the exit code " + std::to_string(*code);

@@ -74,6 +74,11 @@ class CephCluster(contextlib.ExitStack):
     def client_files(self, name="ceph"):
         return {f"/etc/ceph/{name}.conf": self.directory / "client.conf", f"/etc/ceph/{name}.client.muster.keyring": self.directory / "client.keyring"}
 
+    def blocklist(self):
+        """Returns the day on which each entry ends, by client. Leaves out the short entries by which members try the fence."""
+        entries = (line.split() for line in self.run("ceph osd blocklist ls").splitlines())
+        return {client: end[:10] for client, end in entries if not client.startswith("192.0.2.1:")}
+
     def contents(self):
         """Returns the images and muster's own objects."""
         objects = [name for name in self.run("rados -p disks ls").split() if name.startswith(("muster", "rbd_header"))]

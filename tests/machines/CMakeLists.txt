@@ -5,6 +5,7 @@ endif()
 muster_add_test(machine_guest COMMAND ./guest.py ${CMAKE_SOURCE_DIR}/build/guest PROPERTIES FIXTURES_SETUP machine_guest)
 muster_server_test(vms_test vms_test)
 muster_server_test(vm_crashes_test vm_crashes_test TIER extended)
+muster_server_test(vm_faults_test vm_faults_test TIER extended)
 muster_server_test(adopt_test adopt_test CORE_CASES Adopt.test_a_disk_of_each_format_is_imported Adopt.test_a_container_backup_from_proxmox_is_imported)
 muster_server_test(moves_test moves_test TIER extended PROPERTIES RUN_SERIAL TRUE)  # its lease is short
 # The steps of moves_test build on each other, so that test repeats this case.

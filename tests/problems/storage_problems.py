@@ -6,8 +6,11 @@ import signal
 from unittest import mock
 
 from ceph_cluster import POOL_CONFIG, CephCluster
+from ceph_hosts import CephHosts
+from clients import run_in
 from guest import HOST_ADDRESS
 from hosts import run
+from loopback import wait_for
 from views import ProblemTest, covers
 
 MAINTENANCE_S = 400  # up to five minutes pass between two maintenances of a pool
@@ -58,3 +61,22 @@ class Ceph(ProblemTest):
         self.allow("profile rbd pool=disks")
         host.run("umount", "--lazy", module)
         self.expect_resolved("shared_storage_outdated", "pool_maintenance_failed", deadline_s=MAINTENANCE_S)
+
+
+class CephFaults(ProblemTest):
+    @covers("shared_fence_unavailable", "volume_failed")
+    def test_client_that_ceph_rejects_and_user_that_may_not_blocklist(self):
+        cluster = self.start(1, cluster_type=CephHosts)
+        host, = cluster.members
+        cluster.create_pool("remote")
+        self.launch("db", devices={"root": {"type": "disk", "path": "/", "pool": "remote"}})
+        client, = host.clients()
+        cluster.ceph.run(f"ceph osd blocklist add {client}")
+        wait_for(lambda: run_in(self.api, "db", "sh", "-c", "date >/root/probe && sync /root/probe")[0] != 0, 60, 0.2)
+        cluster.allow("allow r")
+        host.kill(signal.SIGTERM)  # after a success, a member tries the fence only every ten minutes
+        cluster.restart(host)
+        self.expect_open("shared_fence_unavailable", "volume_failed")
+        cluster.allow('profile rbd, allow command "osd blocklist"')
+        self.act("db", "restart")
+        self.expect_resolved("shared_fence_unavailable", "volume_failed")

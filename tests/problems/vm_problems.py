@@ -1,4 +1,5 @@
 """Provokes the problems of virtual machines."""
+import glob
 import pathlib
 import shutil
 import signal
@@ -7,6 +8,7 @@ from hosts import Host
 from loopback import wait_for
 from views import ProblemTest, covers
 from vm_cluster import BIOS, VmCluster
+from vm_faults_test import PANIC, send_to_qemu
 
 QEMU = "/usr/bin/qemu-system-x86_64"
 # A stand-in for QEMU on a server with KVM: it passes muster's test of KVM, and emulates the VMs.
@@ -25,6 +27,13 @@ cp -ax /dev/. /run/dev
 rm -f /run/dev/kvm
 for name in pts shm; do mount --bind /dev/$name /run/dev/$name; done
 mount --rbind /run/dev /dev"""
+
+# A boot sector that writes itself to a further block of its disk at each tick of the timer.
+WRITING_BOOT_SECTOR = bytes.fromhex(
+    "31c0 8ed8 fb"  # xor ax, ax; mov ds, ax; sti
+    "f4 b80043 be207c cd13"  # again: hlt; mov ax, 0x4300 (extended write); mov si, packet; int 0x13
+    "668306287c08 ebef"  # add dword [packet.sector], 8; jmp again
+).ljust(32, b"\0") + bytes.fromhex("1000 0100 007c0000 0800000000000000").ljust(478, b"\0") + b"\x55\xaa"
 
 
 class HostWithoutKvm(Host):
@@ -65,6 +74,31 @@ class Processors(ProblemTest):
             return not self.problems("vm_cpu_outdated")
         wait_for(restarted_with_baseline, 180, 5)
         self.expect_resolved("vm_cpu_outdated")
+
+
+class Faults(ProblemTest):
+    @covers("vm_failed", "vm_waits_for_space")
+    def test_panic_and_write_to_a_full_pool(self):
+        host, = self.start(1).members
+        tight = f"{host.dir}.tight"
+        host.run("mount", "--mkdir", "-t", "tmpfs", "-o", "size=300M", "tight", tight)
+        self.api.done("POST", "/1.0/storage-pools", {"name": "tight", "driver": "dir", "config": {"source": tight}})
+        self.launch("vm", type="virtual-machine", source={"type": "none"}, devices={"root": {"type": "disk", "path": "/", "pool": "tight", "size": "64MiB"}},
+                    config={"limits.memory": "64MiB", "security.csm": "true", "security.secureboot": "false"})
+        send_to_qemu(host, "vm", PANIC)
+        self.expect_open("vm_failed")
+        self.act("vm", "stop")
+        self.expect_resolved("vm_failed")
+        disk, = glob.glob(f"{host.root}{tight}/containers/*/*/root.img") + glob.glob(f"{host.root}{tight}/containers/*/*/files/root.img")
+        with open(disk, "r+b") as file:
+            file.write(WRITING_BOOT_SECTOR)
+        self.act("vm", "start")
+        host.run("dd", "if=/dev/zero", f"of={tight}/ballast", "bs=1M", check=False)
+        self.expect_open("vm_waits_for_space")
+        self.assertEqual(self.api.get("/1.0/instances/vm").metadata["status"], "Error")
+        host.run("rm", f"{tight}/ballast")
+        self.expect_resolved("vm_waits_for_space")
+        self.assertEqual(self.api.get("/1.0/instances/vm").metadata["status"], "Running")
 
 
 class Guests(ProblemTest):

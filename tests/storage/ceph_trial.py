@@ -31,7 +31,7 @@ class Ceph(conformance.Files, conformance.Quotas, conformance.VolumeDriver, coun
         self.snapshot("old")
         self.snapshot("old", self.v1)
         self.shell("echo new | tee f /mnt/f")
-        before = self.ceph.run("rbd ls disks"), self.ceph.run("ceph osd blocklist ls")
+        before = self.ceph.run("rbd ls disks"), self.ceph.blocklist()
         (image,) = self.done("GET", "/1.0/images")
         self.done("DELETE", image)
         self.addCleanup(upload_image, self.rig.api(), str(self.ceph.directory))
@@ -40,7 +40,7 @@ class Ceph(conformance.Files, conformance.Quotas, conformance.VolumeDriver, coun
             self.done("POST", f"{C1}?target={member}", {"migration": True})
             self.change("start")
             self.assertEqual(self.shell("cat f /mnt/f").split(), ["new", "new"])
-        self.assertEqual((self.ceph.run("rbd ls disks"), self.ceph.run("ceph osd blocklist ls")), before)
+        self.assertEqual((self.ceph.run("rbd ls disks"), self.ceph.blocklist()), before)
         self.change("stop")
         for url in (C1, self.v1):
             self.done("PUT", url, {"restore": "old"})
@@ -53,7 +53,7 @@ class Ceph(conformance.Files, conformance.Quotas, conformance.VolumeDriver, coun
         self.done("POST", f"{self.v1}/files?path=/f", "old")
         self.snapshot("old", self.v1)
         self.done("POST", f"{self.v1}/files?path=/f", "new")
-        before = self.ceph.run("rbd ls disks"), self.ceph.run("ceph osd blocklist ls")
+        before = self.ceph.run("rbd ls disks"), self.ceph.blocklist()
         devices = {**self.root_disk(pool="plain"), "v1": {"type": "disk", "path": "/mnt", "pool": self.pool, "source": "v1"}}
         source = {"type": "image", "alias": "tiny"}
         self.done("POST", "/1.0/instances?target=n2", {"name": "c1", "start": True, "devices": devices, "source": source})
@@ -70,7 +70,7 @@ class Ceph(conformance.Files, conformance.Quotas, conformance.VolumeDriver, coun
         self.done("PUT", "/1.0/instances/c2", {"devices": self.root_disk(pool="plain")})
         self.done("POST", f"{self.v1}?target=n2", {"name": "v1", "migration": True, "source": {"location": "n1"}})
         self.assertEqual(self.done("GET", self.v1)["location"], "n2")
-        self.assertEqual((self.ceph.run("rbd ls disks"), self.ceph.run("ceph osd blocklist ls")), before)
+        self.assertEqual((self.ceph.run("rbd ls disks"), self.ceph.blocklist()), before)
         self.done("PUT", self.v1, {"restore": "old"})
         self.assertEqual(self.rig.api().get(f"{self.v1}/files?path=/f").body, b"old")
 

@@ -97,6 +97,15 @@ void add_controllers(option_list& to, const base_hardware& of) {
   if (!of.generation_id.empty()) to.device("vmgenid,guid=" + of.generation_id);
 }
 
+/// The ISA variant of pvpanic has no migration state. A VM therefore moves live and resumes from
+/// saved memory between builds with and without the device. QEMU refuses a second such device.
+void add_panic_device(option_list& to, const base_hardware& of, const virtual_machine& c) {
+  const auto names_device = [](const std::string& text) { return text.contains("pvpanic"); };
+  if (std::ranges::none_of(of.raw, names_device) &&
+      !names_device(value_in(c.config, "raw.qemu.conf") + value_in(c.config, "raw.qemu.scriptlet")))
+    to.device("pvpanic,events=3");
+}
+
 void add_screen(option_list& to, const base_hardware& of) {
   if (!of.has_screen) return;
   if (!of.lacks_virtio && !of.is_windows) to.device("virtio-tablet-pci,bus=port1,addr=0.3");
@@ -126,11 +135,13 @@ std::vector<std::string> arguments_for(const base_hardware& of, const virtual_ma
   if (of.firmware == "secure") all.add("-global", "driver=cfi.pflash01,property=secure,value=on");
   all.add("-global", "ICH9-LPC.disable_s3=1");
   all.add("-global", "ICH9-LPC.disable_s4=1");
-  all.add("-action", "panic=shutdown,watchdog=reset");
+  // After a panic the guest keeps running, so that it can write a dump or reboot by itself.
+  all.add("-action", "panic=none,watchdog=reset");
   add_processors(all, of);
   add_boot_memory(all, of);
   add_controllers(all, of);
   add_screen(all, of);
+  add_panic_device(all, of, c);
   all.words.insert(all.words.end(), of.raw.begin(), of.raw.end());
   return all.words;
 }

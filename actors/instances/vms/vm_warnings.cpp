@@ -2,6 +2,7 @@
 
 #include "actors/host/qemu/cpu_baseline.hpp"
 #include "actors/host/qemu/hardware_file.hpp"
+#include "actors/instances/failed_instances.hpp"
 #include "actors/instances/vms/vm_disks.hpp"
 #include "schemas/problems/warning_types.hpp"
 #include "storage/data_layout.hpp"
@@ -24,6 +25,7 @@ status check_cpu_model(const std::string& name, const base_hardware& base) {
 void update_vm_warnings(const instances_settings& with, const instance& row, const container& c) {
   const auto me = with.acting();
   if (!me || !me->view->row<instance>(row.head.project, row.head.id)) return;
+  resolve_vm_faults(with, *me, row);
   std::string failures;
   const auto has = running_hardware(c).value_or(hardware{});
   for (const auto& [subject, why] : has.failed)

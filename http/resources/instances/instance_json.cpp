@@ -14,6 +14,7 @@
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "http/config/instance_keys.hpp"
 #include "http/resources/instances/disk_usage.hpp"
+#include "http/resources/instances/failed_vms.hpp"
 #include "http/resources/instances/guest_state.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
@@ -116,7 +117,8 @@ std::string url(const state_view& s, const instance& row) { return state::path_o
 
 namespace {
 
-shown_status status_with_readiness(const instance& row) {
+shown_status detailed_status(const state_view& s, const instance& row) {
+  if (has_vm_fault(s, row)) return {"Error", 112};
   return row.status == instance_status::running && instances::has_reported_ready(row)
              ? shown_status{"Ready", 113}
              : status_of(row);
@@ -157,7 +159,7 @@ std::string whole(const state_view& s, const instance& row, bool is_owner_online
              !check_keys_of_kind({one}, false);
     });
   const auto cloud_init = instances::cloud_init_id(row, all.config, all.devices);
-  const auto status = is_owner_online ? status_with_readiness(row) : shown_status{"Error", 112};
+  const auto status = is_owner_online ? detailed_status(s, row) : shown_status{"Error", 112};
   json_writer w;
   w.begin_object().field("architecture", row.architecture);
   auto shown = with_interfaces(s, row, all.devices, row.config);
@@ -189,7 +191,7 @@ namespace {
 std::string state(const state_view& s, const instance& row,
                   const std::optional<instances::usage>& use, const std::string& data_dir,
                   bool is_listed) {
-  const auto status = use ? status_with_readiness(row) : shown_status{"Stopped", 102};
+  const auto status = use ? detailed_status(s, row) : shown_status{"Stopped", 102};
   const auto u = use.value_or(instances::usage{});
   json_writer w;
   w.begin_object().field("status", status.text).field("status_code", status.code);

@@ -1,6 +1,7 @@
 #include "http/resources/instances/summaries.hpp"
 
 #include "actors/workflows/failover/assessment.hpp"
+#include "http/resources/instances/failed_vms.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "schemas/application_replicas.hpp"
 #include "schemas/intent.hpp"
@@ -25,8 +26,9 @@ std::vector<std::string> instance_summaries(const state_view& s, const std::vect
         .field("name", row.name)
         .field("project", projects[row.head.project.value]);
     w.field("type", row.type)
-        .field("status",
-               online.contains(row.owner) ? instance_json::status_of(row).text : "Unreachable");
+        .field("status", !online.contains(row.owner) ? "Unreachable"
+                         : has_vm_fault(s, row)      ? "Error"
+                                                     : instance_json::status_of(row).text);
     w.field("location", members[row.owner])
         .field("description", row.description)
         .field("ephemeral", row.ephemeral);

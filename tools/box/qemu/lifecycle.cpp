@@ -13,6 +13,7 @@
 #include "storage/data_layout.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/identity.hpp"
+#include "storage/instances/vm_faults.hpp"
 #include "storage/instances/vm_files.hpp"
 #include "tools/box/devices/routed_nics.hpp"
 #include "tools/box/qemu/cdroms.hpp"
@@ -294,7 +295,9 @@ status stop_vm(const box::stop& request) {
   const auto directory = directory_of(request.target);
   const auto qemu = qemu_of(request.target);
   const auto why = storage::read_file(directory + halted_name);
-  if (qemu && !request.force && !(why && *why == halted_to_hand_over)) {
+  const bool can_shut_down = !has_fault(directory + run_name, vm_fault::halted) &&
+                             !has_fault(directory + run_name, vm_fault::panicked);
+  if (qemu && !request.force && can_shut_down && !(why && *why == halted_to_hand_over)) {
     MUSTER_TRY(why ? cancel_copies_and_resume(directory) : ok());
     const auto timeout_s = static_cast<int>(request.timeout_s);
     for (std::int64_t left_ms = 1000LL * timeout_s; is_alive(*qemu); left_ms -= press_every_ms) {

@@ -15,6 +15,7 @@
 #include "storage/instances/exit_causes.hpp"
 #include "storage/instances/vm_files.hpp"
 #include "tools/box/child_process.hpp"
+#include "tools/box/qemu/fault_watch.hpp"
 #include "tools/box/qemu/qga_bridge.hpp"
 #include "tools/box/qemu/shares.hpp"
 
@@ -188,6 +189,7 @@ private:
       const auto said = json_object::parse(events_.substr(0, end));
       events_.erase(0, end + 1);
       const auto event = said ? said->text("event") : "";
+      if (said) faults_.on_message(*said);
       // After the guest resets or closes the virtio port, the session with the agent is dropped.
       // The port may be open again by now, in which case the running agent answers the `hello`
       // frame that starts a new session.
@@ -220,7 +222,7 @@ private:
           !std::exchange(waits_for_space_, true))
         (void)storage::write_all(STDERR_FILENO,
                                  "the VM is paused until its storage pool has free space again\n");
-      if (event == "SHUTDOWN" || event == "GUEST_PANICKED")
+      if (event == "SHUTDOWN")
         (void)storage::write_all(STDERR_FILENO,
                                  event + " " + said->object("data").text("reason") + "\n");
     }
@@ -339,6 +341,8 @@ private:
     cancel_abandoned_mirror();
     if (is_balloon_due_) inflate_after_boot();
     if (waits_for_space_) resume_after_disk_full();
+    faults_.set(vm_fault::out_of_space, waits_for_space_);
+    faults_.poll();
     const auto reason = halt_reason();
     if (reason != halted_to_send && reason != halted_to_send_paused) return;
     const auto alone = container_lock::take(directory_, container_lock::when_held::refuse);
@@ -354,6 +358,7 @@ private:
   const std::string directory_;
   const pid_t qemu_;
   const bool is_incoming_;
+  fault_watch faults_{directory_ + run_name, events_socket};
   const std::uint64_t began_ms_ = steady_ms();
   std::uint64_t looked_ms_ = began_ms_;
   bool has_begun_ = false;

@@ -11,6 +11,7 @@
 #include "storage/disk/sha256.hpp"
 #include "storage/disk/write_all.hpp"
 #include "storage/identity.hpp"
+#include "storage/instances/vm_faults.hpp"
 #include "storage/instances/vm_files.hpp"
 #include "storage/threads/tasks.hpp"
 #include "tools/box/files/copy_tree.hpp"
@@ -49,7 +50,10 @@ result<std::string> fingerprint_of_disk(const virtual_machine& c, const std::str
          (one.is_read_only() ? "" : " " + std::to_string(about.st_mtime));
 }
 
-status copy_cdroms(const hardware& of, const std::string& from, const std::string& to) {
+/// Copies the CD-ROMs, and the record of a panic, because the guest's memory carries the panic
+/// along.
+status copy_run_files(const hardware& of, const std::string& from, const std::string& to) {
+  MUSTER_TRY(set_fault(to, vm_fault::panicked, has_fault(from, vm_fault::panicked)));
   std::error_code failed;
   for (const auto& [name, one] : of.devices)
     if (name.starts_with('/') && !failed)
@@ -119,7 +123,7 @@ status describe_running_vm(const virtual_machine& c, const std::string& to,
     MUSTER_TRY(mark);
     one.limits["content"] = *mark;
   }
-  const auto copied = copy_cdroms(*has, run, to);
+  const auto copied = copy_run_files(*has, run, to);
   return copied ? store_hardware(to, *has) : copied;
 }
 
@@ -180,7 +184,7 @@ result<hardware> checked_saved_hardware(const virtual_machine& c) {
 
 result<hardware> load_saved_hardware(const virtual_machine& c, const std::string& run) {
   const auto all = checked_saved_hardware(c);
-  const auto copied = all ? copy_cdroms(*all, files_of(c) + saved_state_name, run) : all.error();
+  const auto copied = all ? copy_run_files(*all, files_of(c) + saved_state_name, run) : all.error();
   return copied ? all : copied.error();
 }
 

@@ -1,5 +1,6 @@
 #include "actors/host/volume_drivers/ceph/ceph_driver.hpp"
 
+#include "actors/host/volume_drivers/ceph/blocklist.hpp"
 #include "actors/host/volume_drivers/ceph/commands.hpp"
 #include "actors/host/volume_drivers/ceph/rbd_storage.hpp"
 #include "actors/host/volume_drivers/common/block_volumes.hpp"
@@ -202,6 +203,8 @@ public:
                              : ok());
     if (source.is_new && !units::is_true(value_in(source.config, "ceph.osd.force_reuse")))
       MUSTER_TRY(check_unused_by_incus(ceph));
+    if (const auto fenced = source.is_new ? try_blocklist(ceph) : ok(); !fenced)
+      return fail(errc::refused, fenced.error().detail);
     if (source.is_new) MUSTER_TRY(probe(ceph));
     return storage::opened_pool{*location, {{"source", ceph.pool}}};
   }
@@ -232,7 +235,8 @@ public:
 
   result<storage::pool_space> measure(const volume_pool& pool) const override {
     const connection ceph(pool.location);
-    const auto text = ceph.ask_monitor(R"({"prefix": "df", "detail": "detail", "format": "json"})");
+    const auto text =
+        ceph.ask_monitor({R"({"prefix": "df", "detail": "detail", "format": "json"})"});
     const auto report = text ? json_object::parse(*text) : text.error();
     MUSTER_TRY(report);
     const auto& name = ceph.data_pool.empty() ? ceph.pool : ceph.data_pool;

@@ -40,19 +40,22 @@ result<std::string> connection::output_of(std::vector<std::string> command,
 
 /// The program `ceph` would first load the syntax of all commands, which takes several times as
 /// long and delays each failover. ceph-common depends on Ceph's Python module.
-result<std::string> connection::ask_monitor(const std::string& json) const {
+result<std::string> connection::ask_monitor(const std::vector<std::string>& commands) const {
   constexpr const char* script = R"(
 import rados, sys
 try:
     with rados.Rados(clustername=sys.argv[1], rados_id=sys.argv[2], conffile="") as cluster:
-        code, output, message = cluster.mon_command(sys.argv[3], b"")
+        for command in sys.argv[3:]:
+            code, output, message = cluster.mon_command(command, b"")
+            if code:
+                sys.exit(f"Ceph refused {command} with error {-code}: {message}")
 except rados.Error as error:
     sys.exit(str(error))
 print(output.decode())
-sys.exit(f"Ceph refused {sys.argv[3]} with error {-code}: {message}" if code else 0)
 )";
-  return output_with_advice(*this, {"python3", "-I", "-c", script, cluster, user, json},
-                            command_timeout);
+  std::vector<std::string> words{"python3", "-I", "-c", script, cluster, user};
+  words.append_range(commands);
+  return output_with_advice(*this, words, command_timeout);
 }
 
 /// The program `rados` has no conditional operations.

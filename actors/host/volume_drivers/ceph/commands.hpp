@@ -32,8 +32,8 @@ struct connection {
   /// Like `run`, but succeeds if the object does not exist.
   [[nodiscard]] status remove(std::vector<std::string> command,
                               std::chrono::seconds timeout = command_timeout) const;
-  /// Sends a command to the monitors, and returns its output.
-  [[nodiscard]] result<std::string> ask_monitor(const std::string& json) const;
+  /// Sends JSON commands to the monitors until one fails, and returns the output of the last one.
+  [[nodiscard]] result<std::string> ask_monitor(const std::vector<std::string>& commands) const;
   /// Atomically removes an omap key if its value has the prefix, and the object with its last key.
   [[nodiscard]] status remove_key_if(const std::string& object, const std::string& key,
                                      const std::string& prefix) const;

@@ -1,5 +1,6 @@
 #include "actors/host/volume_drivers/ceph/rbd_storage.hpp"
 
+#include "actors/host/volume_drivers/ceph/blocklist.hpp"
 #include "actors/host/volume_drivers/ceph/commands.hpp"
 #include "actors/host/volume_drivers/common/volume_marks.hpp"
 
@@ -52,17 +53,15 @@ public:
   /// A client that connects afterwards has the new OSD map, and an OSD serves that client only once
   /// it has that map too.
   status revoke(const volume_pool& pool, const std::string& client) const override {
-    // Without the number after the slash, Ceph would reject all clients of that host.
-    if (client.find('/') == std::string::npos || client.ends_with("/0") ||
-        client.find_first_not_of("0123456789abcdef.:/[]") != std::string::npos)
-      return fail(errc::corrupt, "the catalog has an invalid client address: " + client);
-    // The entry lasts a year instead of the default of one hour.
-    const auto added =
-        connection(pool.location)
-            .ask_monitor(
-                R"({"prefix": "osd blocklist", "blocklistop": "add", "expire": 31536000.0, "addr": ")" +
-                client + "\"}");
-    return added ? ok() : added.error();
+    return fence_client(connection(pool.location), client);
+  }
+
+  status renew_revocations(const volume_pool& pool) const override {
+    return renew_short_fences(connection(pool.location));
+  }
+
+  status try_revocation(const volume_pool& pool) const override {
+    return try_blocklist(connection(pool.location));
   }
 
   status deactivate(const volume_pool& pool, const volume_id& id) const override {

@@ -377,10 +377,28 @@ status fence::admit(const state_view& s, const instance& i) {
   if (stands_down_) return fail(errc::unavailable, "this member is shutting down");
   // The guard may have been killed, or the actor may be starting it for the first lease.
   if (boot_clock_ms() >= board_->until_ms() || !board_->has_guard()) (void)look();
-  if (boot_clock_ms() < board_->until_ms() && board_->has_guard()) return ok();
+  if (boot_clock_ms() < board_->until_ms() && board_->has_guard()) {
+    if (!is_fencing_confirmed(i)) confirm_fencing(key_of(i));
+    return ok();
+  }
   return fail(errc::unavailable,
               "the instance is protected by failover, and this member has had no recent contact "
               "with a quorum, so another member may be starting it");
+}
+
+/// Marks an instance before its first start, so that it is protected when `incus launch` returns.
+void fence::confirm_fencing(const row_key& of) {
+  constexpr int attempts_max = 3;  // the next pass marks the instance otherwise
+  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+    const auto me = with_.acting();
+    auto i = me ? me->view->row<instance>(of.project, of.id) : std::nullopt;
+    if (!i || i->owner != me->self || is_fencing_confirmed(*i) || !wants_healing(*me->view, *i))
+      return;
+    const auto before = i->head.modified;
+    i->config[guarded_key] = std::to_string(i->generation);
+    const auto marked = with_.write(replace_object{*std::move(i), before});
+    if (marked || marked.error().code != errc::changed) return;
+  }
 }
 
 status fence::stand_down() {

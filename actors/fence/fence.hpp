@@ -59,6 +59,7 @@ private:
   void set_until(std::uint64_t ms);
   status renew(const acting_member& me, std::uint64_t lease_ms);
   void mark(const acting_member& me);
+  void confirm_fencing(const row_key& of);
   std::vector<instance> update_guarded(member_id self);
   void disarm_unneeded_guard();
   status note_lease(member_id self, std::uint64_t lease_ms);

@@ -103,6 +103,8 @@ public:
                   "Instance is protected against being started: unset security.protection.start");
     const bool was_wanted = row_.wanted != power::stopped;  // then it is tried again by itself
     if (auto wanted = want(power::running); !wanted) return wanted;
+    // A failover of a surrendered instance may have come just before that change.
+    if (auto owned = check_still_owned(); !owned) return owned;
     auto started = begin();
     if (!started) {
       // After a move or an evacuation, the start is repeated once that operation has ended.
@@ -382,6 +384,9 @@ private:
   /// the record as it was: after one more change it has done so, or never will.
   status call_off_move() {
     if (auto changed = want(row_.wanted, row_.resume); !changed) return changed;
+    return check_still_owned();
+  }
+  [[nodiscard]] status check_still_owned() const {
     const auto me = with_.acting();
     const auto now = me ? me->view->row<instance>(row_.head.project, row_.head.id) : std::nullopt;
     if (now && now->generation == row_.generation) return ok();

@@ -22,6 +22,7 @@
 #include "storage/driver_volumes/volumes.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/instances/confirmations.hpp"
+#include "storage/instances/former_files.hpp"
 #include "storage/instances/replica_claims.hpp"
 #include "storage/instances/replica_records.hpp"
 #include "storage/instances/replica_store.hpp"
@@ -98,6 +99,22 @@ bool is_replica_member(const instance& i, member_id self) {
   return std::find(i.holders.begin(), i.holders.end(), self) != i.holders.end();
 }
 
+/// Returns the replica that this member can make from its files from before the instance's last
+/// move. After a failover, the former files have writes that the instance has gone on without.
+std::optional<instances::sync_manifest> replica_from_before_move(const context& ctx,
+                                                                 const instance& i,
+                                                                 const found_store& store) {
+  if (!is_replica_member(i, ctx.server().self()) || !i.seeded.empty() ||
+      std::ranges::contains(i.lost, i.generation - 1))
+    return std::nullopt;
+  auto former = instances::former_replica(
+      store.dir, instances::container_directory(ctx.server().data_dir(), i.head.id),
+      !has_subvolume_syncs(*ctx.server().local_view(), store.pool));
+  if (!former || former->instance != i.uuid || former->of.generation + 1 != i.generation)
+    return std::nullopt;
+  return former;
+}
+
 /// Returns the fingerprint of the replica's base image. An owner that runs an older release does
 /// not send the fingerprint, which is then taken from the instance's record.
 std::string base_image_of(const context& ctx, object_id id, const instances::sync_manifest& sync) {
@@ -111,6 +128,19 @@ bool has_base_image(const std::string& data_dir, const std::string& pool,
   return image.empty() ||
          ::access(instances::unpacked_directory(data_dir, pool, image).c_str(), F_OK) == 0 ||
          ::access(storage::image_path(data_dir, image).c_str(), F_OK) == 0;
+}
+
+calls::replica_description description_of(const context& ctx, object_id id, const std::string& pool,
+                                          const instances::sync_manifest& sync,
+                                          std::uint64_t at_ms) {
+  const auto now = wall_ms();
+  calls::replica_description d{true, sync.of.generation, sync.of.tree, sync.number,
+                               now - std::min(now, at_ms)};
+  for (const auto& v : sync.volumes) d.volumes[v.uuid] = std::to_string(v.id);
+  d.image = base_image_of(ctx, id, sync);
+  d.lacks_image = !has_base_image(ctx.server().data_dir(), pool, d.image);
+  d.pool = pool;
+  return d;
 }
 
 /// Unpacks the replica's base image, so that a failover does not wait for unpacking. Keeping only
@@ -229,19 +259,22 @@ calls::replica_description describe_replica(const context& ctx, object_id id, st
     if (still == sync->number) confirm_replica(ctx, id, store->dir, *sync, as_of);
     const auto last = ctx.replicas().confirmed(id, {sync->of.generation, sync->number});
     const auto at_ms = last ? wall_ms_at(last->as_of) : confirmed_at_ms(store->dir, *sync);
-    const auto now = wall_ms();
-    const auto age_ms = now - std::min(now, at_ms);
-    d = {true, sync->of.generation, sync->of.tree, sync->number, age_ms};
-    for (const auto& v : sync->volumes) d.volumes[v.uuid] = std::to_string(v.id);
-    d.image = base_image_of(ctx, id, *sync);
-    d.lacks_image = !has_base_image(ctx.server().data_dir(), store->pool, d.image);
-    d.pool = store->pool;
+    d = description_of(ctx, id, store->pool, *sync, at_ms);
   }
   d.parts = parts;
   if (store) add_uncommitted_parts(store->dir, d.parts);
   d.supports_mirrors = true;
   if (store) d.mark = instances::mirror_mark(store->dir);
   d.clock_ms = wall_ms();
+  return d;
+}
+
+calls::replica_description describe_former_files(const context& ctx, const instance& i) {
+  const auto store = find_store(ctx, i.head.id);
+  const auto former = store ? replica_from_before_move(ctx, i, *store) : std::nullopt;
+  if (!former) return {};
+  auto d = description_of(ctx, i.head.id, store->pool, *former, former->received_ms);
+  for (const auto& part : instances::mirror_parts(*former)) d.parts[part.name] = "";
   return d;
 }
 
@@ -335,7 +368,9 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t sync) {
   MUSTER_TRY(keep_forgotten_volumes(ctx, *now, store->dir,
                                     std::ranges::contains(newer, ctx.server().self())));
   MUSTER_TRY(keep_detached_volumes(ctx, *s, store->dir, volumes_of(*s, *now)));
-  const auto note = instances::load_sync_manifest(store->dir, instances::manifest_name);
+  const auto former = replica_from_before_move(ctx, *now, *store);
+  const auto note =
+      former ? *former : instances::load_sync_manifest(store->dir, instances::manifest_name);
   MUSTER_TRY(note);
   auto next = i;
   next.owner = ctx.server().self();

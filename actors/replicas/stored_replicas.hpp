@@ -14,6 +14,9 @@ namespace muster::replicas {
 calls::replica_description describe_replica(const context& ctx, object_id id,
                                             std::uint64_t still = 0,
                                             std::chrono::milliseconds ago = {});
+/// Describes the files that the instance's last move has left on this member, if `open_replica` can
+/// use them as a replica. Only verdicts use this description, because a sync cannot build on it.
+calls::replica_description describe_former_files(const context& ctx, const instance& i);
 /// Records that an idle instance still matched a sync at `as_of`. Returns false if this member
 /// lacks that sync or its base image, which is verified every few seconds.
 bool accept_confirmation(const context& ctx, object_id id, const instances::sync_number& sync,

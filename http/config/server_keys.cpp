@@ -290,8 +290,7 @@ constexpr server_key server_table[] = {
      "false"},
     {"cluster.healing_grace", healing_grace, "string", acts, harmless, denied,
      "Seconds after a planned stop of a member until its protected instances fail over, or never. "
-     "Instances with cluster.healing=recreate take part only if this key is set",
-     "900"},
+     "If unset, 900 seconds apply, and instances with cluster.healing=recreate do not take part"},
     {"cluster.healing_suspended", boolean, "bool", acts, harmless, denied,
      "Whether fencing and failover are suspended; muster failover sets this key", "false"},
     {"cluster.healing_suspended_until", integer<0, INT64_MAX>, "integer", acts, harmless, denied,

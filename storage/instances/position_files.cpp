@@ -8,12 +8,6 @@
 
 namespace muster::instances {
 
-namespace {
-
-constexpr const char* position_link_name = "/position";
-
-}  // namespace
-
 std::optional<stored_position> load_position(const std::string& directory) {
   std::istringstream words(read_link_text(directory + position_link_name).value_or(""));
   stored_position found;

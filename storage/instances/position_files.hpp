@@ -10,6 +10,8 @@
 /// older copy of the directory therefore has an older position.
 namespace muster::instances {
 
+constexpr const char* position_link_name = "/position";
+
 /// The contents of the link `position`. A new position is stored here first, then in the cluster's
 /// record, and then confirmed here. So `confirmed <= recorded position <= current` after any crash.
 struct stored_position {

@@ -4,7 +4,7 @@ import pathlib
 import unittest
 
 from availability import AvailabilityTest
-from disasters import DEADLINE_S, REPLICATED
+from disasters import DEADLINE_S, REPLICATED, ROLLBACK_KINDS
 from loopback import wait_for
 from reboots import rebooting, shut_down_server
 
@@ -28,6 +28,21 @@ class Evacuations(AvailabilityTest):
         wait_for(lambda: self.shown("web")["location"] == n1.name, DEADLINE_S, 0.3)
         self.assertEqual((self.wait_running("web"), self.status_of(n1)), (n1.name, "Online"))
         self.wait_problem("evacuation_overruled")
+
+    def test_instance_returns_to_its_former_files_if_its_new_owner_is_lost_before_the_first_sync(self):
+        n1, n2, _ = self.start_with_witness()
+        self.protect("db", n1, volume="files")
+        self.write("db")
+        self.api.done("PATCH", "/1.0?target=n1", {"config": {"cluster.transfer_address": "127.0.0.1:8445"}})  # n2 cannot sync to n1
+        self.assertEqual(self.evacuate(n1), "")
+        self.assertEqual([one["lineage"] for one in self.verdict("db")["replicas"]], ["previous"])
+        n2.power_off()
+        self.assertEqual((self.wait_moved("db", n2), self.text_of(("data", "files"))), (n1.name, self.texts["data", "files"]))
+        self.api.done("PATCH", "/1.0?target=n1", {"config": {"cluster.transfer_address": ""}})
+        self.write("db")
+        n2.power_on()
+        self.sync("db")
+        self.assertEqual((self.problems(*ROLLBACK_KINDS), self.text_of("db")), ([], self.texts["db"]))
 
     def test_replica_on_an_evacuated_member_is_promoted(self):
         n1, n2, _ = self.start_with_witness()
@@ -54,8 +69,8 @@ class Evacuations(AvailabilityTest):
 
     def test_restore_keeps_a_strict_placement_group_apart(self):
         n1, n2, n3 = self.start(3)
-        self.protect("a", n1, STRICT_GROUP)
         self.launch("b", n2, STRICT_GROUP)
+        self.protect("a", n1, STRICT_GROUP)
         self.asked = n2
         n1.power_off()
         self.assertEqual(self.wait_moved("a", n1), n3.name)

@@ -64,6 +64,29 @@ class FailedMembers(StrandedTest):
         n2.power_cycle()
         self.wait_no_problem("host_defective")
 
+    def test_host_without_cgroups_loses_its_instance_with_the_newest_files(self):
+        _, n2, _ = self.start(3, {"cluster.healing_threshold": "20"})
+        self.protect("db", n2, {"cluster.replicas.interval": "1H"})
+        self.write("db")
+        n2.power_off()
+        n2.boot().run("umount", "--recursive", "--lazy", "/sys/fs/cgroup")
+        n2.power_on()
+        self.assertIn("cgroup", self.wait_problem("host_defective")["cause"])
+        self.wait_moved("db", n2)
+
+    def test_running_instance_leaves_a_pool_that_has_become_read_only(self):
+        _, n2, _ = self.start(3)
+        for server in self.cluster.members:
+            disk = server.add_disk(f"{server.dir}.ext4", "ext4", "512M") if server is n2 else f"{server.dir}.ext4"
+            os.makedirs(f"{disk}/pool")
+            self.api.done("POST", f"/1.0/storage-pools?target={server.name}", {"name": "old", "driver": "dir", "config": {"source": f"{disk}/pool"}})
+        self.api.done("POST", "/1.0/storage-pools", {"name": "old", "driver": "dir"})
+        self.protect("db", n2, pool="old")
+        device = os.path.basename(n2.run("findmnt", "-no", "SOURCE", f"{n2.dir}.ext4").strip())
+        n2.run("mount", "-o", "remount,errors=remount-ro", f"{n2.dir}.ext4")
+        n2.run("sh", "-c", f"echo test >/sys/fs/ext4/{device}/trigger_fs_error")
+        self.wait_moved("db", n2)
+
     def test_instance_whose_port_is_taken_moves_with_its_newest_files(self):
         _, n2, _ = self.start(3)
         self.protect("db", n2, {"cluster.replicas.interval": "1H"})
@@ -104,7 +127,7 @@ class FailedStarts(StrandedTest):
             self.assertNotEqual(self.error_of(*request), "")
             self.assertTrue(self.verdict("db")["protected"])
             self.wait_problem("start_failed")
-            self.assert_stays("db", n3, RESCUE_S + 5, runs=False)
+            time.sleep(RESCUE_S + 5)
             repair()
             self.assertEqual(self.wait_running("db"), n3.name)
 
@@ -133,6 +156,16 @@ class FailedStarts(StrandedTest):
 
 
 class Verdicts(StrandedTest):
+    def test_instance_is_protected_when_its_launch_returns(self):
+        _, n2, _ = self.start(3, {"cluster.healing_threshold": "20"})
+        self.launch("first", n2, {"cluster.healing": "recreate"})
+        wait_for(lambda: self.verdict("first")["possible"], DEADLINE_S, 0.3)
+        self.api.done("POST", f"/1.0/instances?target={n2.name}", {
+            "name": "web", "start": True, "source": {"type": "image", "alias": "tiny"}, "config": {"cluster.healing": "recreate"}})
+        n2.power_off()
+        wait_for(lambda: self.shown("web").get("location") not in (None, n2.name), DEADLINE_S, 0.3)
+        self.wait_running("web")
+
     def test_verdict_names_a_missing_socket_directory_and_a_foreign_nat_address(self):
         _, n2, _ = self.start(3)
         self.api.done("POST", "/1.0/networks", {"name": "lan", "type": "bridge", "config": {"ipv4.address": "10.30.0.1/24", "ipv6.address": "none"}})

@@ -143,7 +143,7 @@ class InDirPools(WithVolumes):
         self.muster("replica", "promote", "db")
         self.assertEqual(self.state_of("data"), "data")
 
-    def test_former_files_are_undeleted_if_the_new_owner_is_lost_before_its_first_sync(self):
+    def lose_new_owner_before_its_first_sync(self):
         self.launch_stopped_on_n1("db", "data")
         self.set_devices("db", self.disks("data", dependent="true"))
         self.api.done("POST", "/1.0/instances/db/snapshots", {"name": "early"})
@@ -155,7 +155,15 @@ class InDirPools(WithVolumes):
         wait_for(lambda: len(self.marks_on_n1()) == 3, 60)  # the root disk, the volume and the volume's snapshot
         self.assertNotIn("db-before-move", self.muster("undelete"))
         self.lose_n3()
-        self.assertIn("db-before-move", self.muster("replica", "promote", "db", code=1))
+
+    def test_former_files_are_promoted_if_the_new_owner_is_lost_before_its_first_sync(self):
+        self.lose_new_owner_before_its_first_sync()
+        self.muster("replica", "promote", "db")
+        self.assertEqual(self.shell("db", "cat /root/state /data/state").split(), ["root", "newest"])
+        self.assertEqual(self.api.get("/1.0/instances/db/snapshots").metadata, ["/1.0/instances/db/snapshots/early"])
+
+    def test_former_files_are_undeleted_if_the_new_owner_is_lost_before_its_first_sync(self):
+        self.lose_new_owner_before_its_first_sync()
         self.muster("undelete", "db-before-move")
         self.act("db-before-move", "start")
         self.assertEqual(self.shell("db-before-move", "cat /root/state /data/state").split(), ["root", "newest"])

@@ -54,6 +54,10 @@ replicas::calls::replica_description usable_description(const context& ctx, cons
                                                         object_id id) {
   auto description = replicas::describe_replica(ctx, id);
   const auto rows = s.referring<instance>(by_id(table::instance, id));
+  if (!rows.empty() && rows.front().seeded.empty() &&
+      description.generation + 1 < rows.front().generation)
+    if (auto former = replicas::describe_former_files(ctx, rows.front()); former.is_complete)
+      description = std::move(former);
   const auto wanted = rows.empty() ? "" : root_pool_of(expand(s, rows.front()).devices);
   if (!wanted.empty() && description.is_complete && description.pool != wanted) description = {};
   return description;

@@ -117,8 +117,13 @@ status try_helper(box::name_pairs lines) {
 std::optional<host_defect> find_host_defect() {
   constexpr const char* lxc_defaults = "/usr/share/lxc/config/common.conf";
   if (const auto configured = try_helper({{"lxc.include", lxc_defaults}}); !configured) {
-    if (const auto runs = try_helper({}); !runs)
-      return host_defect{true, "the program muster-box does not run: " + runs.error().detail};
+    if (const auto runs = try_helper({}); !runs) {
+      // The helper cannot report that a library is damaged.
+      const auto lxc =
+          host::run_program({"lxc-start", "--version"}, std::chrono::seconds(10), "lxc");
+      return host_defect{true, "the program muster-box does not run: " +
+                                   (lxc ? runs.error() : lxc.error()).detail};
+    }
     return host_defect{false, std::string("liblxc cannot read ") + lxc_defaults};
   }
   if (::access("/sys/fs/cgroup/cgroup.procs", F_OK) != 0 &&

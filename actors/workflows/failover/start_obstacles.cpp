@@ -4,6 +4,7 @@
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "actors/state/device_pool.hpp"
+#include "actors/state/spreads/host_defects.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -199,15 +200,6 @@ std::string pool_obstacle(const state_view& s, const instance& i, member_id on) 
              : "";
 }
 
-/// The member reports a defect that affects only containers with a lower severity.
-std::string host_defect_obstacle(const state_view& s, const instance& i, const member& on) {
-  for (const auto& w : s.referring<warning>(by_subject(key_of(on))))
-    if (w.type == warning_type::host_defective && w.status != warning_status::resolved &&
-        (w.weight == severity::high || !is_machine(i)))
-      return "it cannot start instances: " + w.message;
-  return {};
-}
-
 void add_obstacle(obstacles& to, obstacle_kind kind, std::string text) {
   if (!text.empty()) to.push_back({kind, std::move(text)});
 }
@@ -243,13 +235,6 @@ bool has_host_needs(const state_view& s, const instance& i) {
   });
 }
 
-std::vector<member_id> defective_members(const state_view& s, const instance& i) {
-  std::vector<member_id> all;
-  for (const auto& m : s.all<member>())
-    if (!host_defect_obstacle(s, i, m).empty()) all.push_back(m.id());
-  return all;
-}
-
 std::string group_obstacle(const state_view& s, const instance& i, const member& on) {
   const auto request = scheduler::wish_of(s, i);
   const auto is_in = [&](const std::string& group) {
@@ -271,7 +256,8 @@ obstacles record_obstacles(const state_view& s, const instance& i, const member&
     add_obstacle(all, architecture, "it cannot run the architecture " + i.architecture);
   add_obstacle(all, cluster_group, group_obstacle(s, i, on));
   add_obstacle(all, pool, pool_obstacle(s, i, on.id()));
-  add_obstacle(all, host_defect, host_defect_obstacle(s, i, on));
+  if (const auto defect = state::reported_host_defect(s, i, on); !defect.empty())
+    add_obstacle(all, host_defect, "it cannot start instances: " + defect);
   add_obstacle(all, network, network_obstacle(s, i, expand(s, i).devices, on.id()));
   add_obstacle(all, hardware, hardware_obstacle(s, i, on.id()));
   add_obstacle(all, placement_group, placement_group_obstacle(s, i, on));

@@ -53,8 +53,6 @@ std::string start_caveat(const instance& i, member_id on, const facts& known);
 /// Returns whether the instance needs something of its host that only the host itself can check,
 /// such as KVM, a port or a path.
 bool has_host_needs(const state_view& s, const instance& i);
-/// Returns the members that have reported a defect which prevents the instance's start.
-std::vector<member_id> defective_members(const state_view& s, const instance& i);
 /// Returns why the project or the instance's cluster group excludes the member; empty if neither
 /// does.
 std::string group_obstacle(const state_view& s, const instance& i, const member& on);

@@ -451,13 +451,19 @@ move_event maintenance_move_event(const instance& i) {
 /// Writes the configuration keys `changes` and the stop mark, and then stops the instance.
 status mark_and_stop(const context& ctx, const caller& by, const instance& i, move_event begun,
                      const string_map& changes) {
-  const auto step = next_move_step(i, begun);
+  // An instance that waits for the next attempt to start gets the mark too, which postpones that.
+  auto intended = move_state_of(i);
+  intended.wanted = intent_of(i);
+  const auto step = next_move_step(intended, begun);
   MUSTER_TRY(edit_config(ctx, by, key_of(i), config_changes(step, changes)));
   const bool needs_stop =
       step.action == move_action::stop || ctx.drivers().processes->pid_of(i.head.id) != 0;
   auto down = needs_stop ? shut_down_or_kill(ctx, by, i, false, true) : ok();
   const auto s = ctx.server().local_view();
   const auto now = s->row<instance>(i.head.project, i.head.id);
+  if (i.wanted == power::stopped && now && now->wanted == power::stopped &&
+      ctx.drivers().processes->pid_of(i.head.id) == 0)
+    down = ok();  // the instance was already stopped
   if (!step.mark || !now || !supports(*s, feature::power_intent)) return down;
   // If a user has stopped the instance meanwhile, the move's own stop may have failed with "already
   // stopped", which is no reason to give up.

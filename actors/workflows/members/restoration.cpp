@@ -121,7 +121,7 @@ status restore_instances(const context& ctx, const caller& by, node::operations:
     if (row && row->owner == self)
       ignore_error(edit_config(ctx, by, key_of(i), {{origin_key, ""}}),
                    "the next restore removes the key");
-    if (!row || row->owner != self || is_by_client(by) || !has_tenant_fault(*now, *row))
+    if (!row || is_by_client(by) || !has_tenant_fault(*now, *row))
       failures.add(s, i, how.error().detail);
   };
   const auto start_waiting = [&](bool is_last_step) {

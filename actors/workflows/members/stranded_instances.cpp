@@ -175,14 +175,14 @@ private:
   void begin(const row_key& key, const std::string& fault, history& one) {
     one.not_before = clock::now() + one.pause;
     one.pause = std::min<clock::duration>(2 * one.pause, 2min);
-    one.attempt = storage::start_task(
-        "rescue of a stranded instance", [&ctx = ctx_, key, fault, since = *one.since] {
-          const auto done = rescue(ctx, key, fault, since);
-          reconcile::record_job({"bring the instance to another member", key}, done, 3min);
-          if (!done)
-            ctx.log("warning", "Failed to bring instance " + std::to_string(key.id.value) +
-                                   " to another member: " + done.error().detail);
-        });
+    one.attempt = storage::start_task("rescue of a stranded instance", [&ctx = ctx_, key, fault,
+                                                                        since = *one.since] {
+      const auto done = rescue(ctx, key, fault, since);
+      reconcile::record_job({"bring the instance to another member", key}, done, 3min);
+      if (const auto i = ctx.server().local_view()->row<instance>(key.project, key.id); i && !done)
+        ctx.log("warning", "Failed to bring instance " + i->name +
+                               " to another member: " + done.error().detail);
+    });
   }
 
   /// Returns the cause for each protected instance that this member cannot run.

@@ -8,8 +8,8 @@
 #include "actors/scheduler/wishes.hpp"
 #include "actors/state/device_pool.hpp"
 #include "actors/state/groups.hpp"
+#include "actors/state/spreads/host_defects.hpp"
 #include "actors/state/volumes.hpp"
-#include "actors/workflows/failover/start_obstacles.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/placement/image_architectures.hpp"
 #include "actors/workflows/placement/vm_support.hpp"
@@ -341,7 +341,8 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
   auto restrictions = scheduler::wish_of(s, what);
   restrictions.away_from = what.owner;
   restrictions.unsuitable = request.unsuitable;
-  restrictions.unsuitable.append_range(failover::defective_members(s, what));
+  for (const auto& m : target.empty() || is_group ? s.all<member>() : std::vector<member>{})
+    if (!state::reported_host_defect(s, what, m).empty()) restrictions.unsuitable.push_back(m.id());
   if (request.made) return named_member(s, target, restrictions.allowed_groups, what);
   MUSTER_TRY(target.empty() ? ok() : check_may_target(s, by, what.head.project));
   scheduler::placement_wish asked{what.head.project, what.name, restrictions};

@@ -8,6 +8,7 @@
 #include "storage/instances/arrivals.hpp"
 #include "storage/instances/btrfs_stream.hpp"
 #include "storage/instances/container_files.hpp"
+#include "storage/instances/former_files.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/sizes/counted_folder.hpp"
 #include "storage/subvolumes/readonly_snapshot.hpp"
@@ -217,6 +218,11 @@ status install_volumes(const std::string& store, const sync_manifest& note,
 status open_sync(const std::string& store, const std::string& directory, std::uint64_t number) {
   const auto alone = lock_store(store);
   MUSTER_TRY(alone);
+  if (const auto former = former_replica(store, directory, false);
+      former && former->number == number) {
+    MUSTER_TRY(storage::write_error_watch(store).sync());
+    MUSTER_TRY(storage::write_file_durably(store + manifest_name, text_of(*former)));
+  }
   const auto note = load_sync_manifest(store, manifest_name);
   MUSTER_TRY(note);
   if (note->number != number)

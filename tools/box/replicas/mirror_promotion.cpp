@@ -1,6 +1,7 @@
 #include "storage/data_layout.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/arrivals.hpp"
+#include "storage/instances/former_files.hpp"
 #include "storage/instances/replica_store.hpp"
 #include "storage/sizes/counted_folder.hpp"
 #include "tools/box/files/copy_tree.hpp"
@@ -84,6 +85,9 @@ status open_mirror(const std::string& store, const std::string& directory, std::
   const auto alone = lock_store(store);
   MUSTER_TRY(alone);
   MUSTER_TRY(finish_journal(store));
+  if (const auto former = former_replica(store, directory, true);
+      former && former->number == number)
+    MUSTER_TRY(make_mirror_of_former_files(store, directory, *former));
   const auto note = load_sync_manifest(store, manifest_name);
   if (!note || note->number != number)
     return fail(errc::changed, "the replica was updated by another sync in the meantime");

@@ -7,8 +7,8 @@
 #include "storage/disk/write_all.hpp"
 #include "storage/identity.hpp"
 #include "storage/instances/arrivals.hpp"
+#include "storage/instances/former_files.hpp"
 #include "storage/instances/replica_store.hpp"
-#include "storage/instances/trash.hpp"
 #include "storage/sizes/counted_folder.hpp"
 #include "tools/box/files/copy_tree.hpp"
 #include "tools/box/replicas/kept_volumes.hpp"
@@ -128,53 +128,25 @@ status store_journal(const std::string& store, const sync_manifest& note) {
              : creation_failure(path);
 }
 
-/// Returns this member's former directory with that UUID, in its usual place or in the trash.
-std::string find_former_directory(const std::string& place, const std::string& uuid,
-                                  const std::string& data_dir) {
-  const auto is_it = [&](const std::string& directory) {
-    const auto who = load_container_identity(directory);
-    return who && who->instance == uuid;
-  };
-  if (is_it(place)) return place;
-  for (const auto& one : look_into_trash(data_dir))
-    if (is_it(one.path)) return one.path;
-  return {};
-}
-
 bool can_share_blocks(const std::string& store) {
   struct statfs disk{};
   return ::statfs(store.c_str(), &disk) == 0 && storage::shares_blocks(disk);
 }
 
-/// Fills the replica on the instance's former owner with a copy of the instance's old files, if the
-/// disk has space for the copy. The current owner then gets a list of the copied files, and its
-/// next update sends only the differences.
-void seed_mirror(const std::string& store, const std::string& directory) {
-  const auto had = load_sync_manifest(store, sent_name);
-  if (!had) return;
-  const auto data_dir = data_dir_above(directory);
-  const bool can_share = can_share_blocks(store);
-  // The source directory for each directory (part) of the replica.
-  std::map<std::string, std::string> sources;
+/// Fills the replica on the instance's former owner with a copy of the instance's old files.
+status copy_former_files(const std::string& store, const std::string& directory,
+                         const sync_manifest& sent) {
+  const auto sources = former_sources(store, directory, sent);
   std::uint64_t bytes = 0;
-  for (const auto& part : mirror_parts(*had)) {
-    // Volume snapshots are skipped, because their directories have been renamed since this member
-    // owned the instance.
-    if (part.is_volume && part.is_snapshot) continue;
-    const auto former = part.is_volume
-                            ? find_former_directory(volumes_directory_of(store) + "/" + part.dir,
-                                                    part.dir, data_dir)
-                            : find_former_directory(directory, had->instance, data_dir);
-    if (former.empty()) continue;
-    const auto from = part.is_volume ? former + "/files" : files_in(former + "/" + part.dir);
-    if (!is_in_store(from)) continue;
-    sources[part.name] = from;
-    if (!can_share) bytes += storage::allocated_bytes(from);
+  if (!can_share_blocks(store))
+    for (const auto& [name, from] : sources) bytes += storage::allocated_bytes(from);
+  MUSTER_TRY(storage::check_room(store, bytes));
+  for (const auto& [name, from] : sources) {
+    const auto to = begin_part(store, name);
+    MUSTER_TRY(to);
+    MUSTER_TRY(copy_tree(from, *to, [] {}));
   }
-  if (!storage::check_room(store, bytes)) return;
-  for (const auto& [name, from] : sources)
-    if (const auto to = begin_part(store, name))
-      ignore_error(copy_tree(from, *to, [] {}), "the next sync sends what the copy lacks");
+  return ok();
 }
 
 /// Copies the directory `source` of a complete replica to the new snapshot directory `name`.
@@ -231,6 +203,22 @@ status seed_snapshots(const std::string& store, const std::string& request) {
   return fail(errc::unavailable, "Failed to list new snapshots: the output stream was closed");
 }
 
+status make_mirror_of_former_files(const std::string& store, const std::string& directory,
+                                   const sync_manifest& former) {
+  const storage::write_error_watch disk(store);
+  for (const char* name : {manifest_name, mirror_mark_name}) ::unlink((store + name).c_str());
+  MUSTER_TRY(storage::sync_directory(store));
+  // An interrupted first sync may have changed the parts.
+  for (const auto& name : parts_in(store))
+    if (!storage::remove_below(AT_FDCWD, store + "/" + name))
+      return fail(errc::unavailable, "cannot remove " + store + "/" + name);
+  MUSTER_TRY(copy_former_files(store, directory, former));
+  MUSTER_TRY(disk.sync());
+  if (!former_replica(store, directory, true))
+    return fail(errc::changed, "the instance's former files were deleted while they were copied");
+  return storage::write_file_durably(store + manifest_name, text_of(former));
+}
+
 status finish_journal(const std::string& store) { return replay_journal(store, true); }
 
 status list_mirror(const std::string& store, const std::string& directory) {
@@ -240,7 +228,9 @@ status list_mirror(const std::string& store, const std::string& directory) {
   const storage::write_error_watch disk(store);
   for (const char* name : {promoting_manifest_name, mirror_mark_name})
     ::unlink((store + name).c_str());
-  if (parts_in(store).empty()) seed_mirror(store, directory);
+  if (const auto sent = load_sync_manifest(store, sent_name); sent && parts_in(store).empty())
+    ignore_error(copy_former_files(store, directory, *sent),
+                 "the next sync sends what the copy lacks");
   drop_lists(store, {});
   std::vector<storage::scan_root> trees;
   for (const auto& name : parts_in(store))

@@ -44,6 +44,10 @@ status seed_snapshots(const std::string& store, const std::string& request);
 /// is first stored in a journal file. The update counts as received once that file is on disk, even
 /// if it has not been applied yet.
 status receive_changes(const std::string& store, std::uint64_t received_ms);
+/// Makes a complete replica from the files that the instance has left on this member: see
+/// `former_replica`. The caller holds the lock of the directory `store`.
+status make_mirror_of_former_files(const std::string& store, const std::string& directory,
+                                   const sync_manifest& former);
 /// Applies the update in the journal file to the replica, if there is such a file. The caller holds
 /// the lock of the directory `store`.
 status finish_journal(const std::string& store);

@@ -2,6 +2,7 @@
 
 #include "actors/state/healing_conditions.hpp"
 #include "actors/state/planned_stops.hpp"
+#include "actors/state/spreads/pool_fencing.hpp"
 #include "actors/state/spreads/pool_health.hpp"
 #include "actors/workflows/failover/start_obstacles.hpp"
 #include "schemas/application_replicas.hpp"
@@ -306,8 +307,10 @@ void choose_shared_target(const state_view& s, const instance& i, const facts& k
     v.reason = "its creation has not finished";
     return;
   }
-  const auto further = [&](const member& m) {
-    return assumed.lost.contains(m.id()) ? "it is lost, too" : shared_target_obstacle(s, i, m);
+  const auto further = [&](const member& m) -> std::string {
+    if (assumed.lost.contains(m.id())) return "it is lost, too";
+    const auto why = state::storage_fence_obstacle(s, i, m.id());
+    return why.empty() ? shared_target_obstacle(s, i, m) : why;
   };
   choose_member(s, i, known, further, v);
 }

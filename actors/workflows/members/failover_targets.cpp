@@ -1,5 +1,6 @@
 #include "actors/workflows/members/failover_targets.hpp"
 
+#include "actors/state/spreads/pool_fencing.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "schemas/problems/warning_types.hpp"
@@ -20,7 +21,10 @@ result<planned_start> choose_start(const state_view& s, const assessed& one, sta
   if (!needs_placement(s, one)) return planner.choose_replica(i, one.outcome, earlier);
   if (one.outcome.is_last_resort) return planner.choose_last_resort(i, one.outcome.target);
   const auto obstacle = [&](const member& m) {
-    if (!is_recreated(s, i)) return shared_target_obstacle(s, i, m);
+    if (!is_recreated(s, i)) {
+      const auto why = state::storage_fence_obstacle(s, i, m.id());
+      return why.empty() ? shared_target_obstacle(s, i, m) : why;
+    }
     const auto may = workflows::check_move(s, i, m);
     return may ? std::string{} : may.error().detail;
   };

@@ -210,7 +210,7 @@ class Trial:
         if may_change_verdicts:  # only the loss in the event still counts
             self.promised = {}
 
-    def busy_members(self):
+    def busy_members(self, is_writing=False):
         for server in self.cluster.with_witnesses:
             if not server.is_running() and server.process.returncode == 1 and "No space left on device" in server.log_text()[-3000:]:
                 server.start().wait_ready(60)  # musterd exits if it cannot store its state, and relies on systemd for the restart
@@ -222,8 +222,8 @@ class Trial:
         yield from (f"{member['name']} is {member['status']}: {member['message']}" for member in status["members"]
                     if member["status"] not in ("Online", "Evacuated") or member["catching_up"])
         for operation in status["operations"]:
-            is_paused = operation["description"] == "Executing command" and any(shown.get("status") == "Frozen" for shown in self.read_inventory().values())
-            if not is_paused:
+            is_command = operation["description"] == "Executing command"
+            if not (is_command and (is_writing or any(shown.get("status") == "Frozen" for shown in self.read_inventory().values()))):
                 yield f"the operation \"{operation['description']}\" on {operation['member']} does not end"
 
     def unfinished_creations(self):

@@ -25,6 +25,10 @@ class Failover(typing.NamedTuple):
     time: float
 
 
+def time_of(event):
+    return datetime.datetime.fromisoformat(event["timestamp"]).timestamp()
+
+
 class Failovers:
     """Reads the failovers of the current step from the cluster's events."""
 
@@ -38,7 +42,8 @@ class Failovers:
         self.fault_times.update(dict.fromkeys(servers, time.time()))
 
     def poll(self, timeout_s=0.1):
-        """Reads the new events, until no event arrives for `timeout_s`."""
+        """Reads the new events, until a stored event is later than this call or no event arrives for `timeout_s`."""
+        started = time.time()
         try:
             events = WebSocket.unix(self.cluster[0].socket, f"/1.0/events?type=lifecycle&all-projects=true&since={self.last_event}")
         except (OSError, EOFError, AssertionError) as error:
@@ -46,14 +51,16 @@ class Failovers:
         with contextlib.closing(events), contextlib.suppress(TimeoutError):
             events.sock.settimeout(timeout_s)
             while True:
-                self.add(json.loads(events.read()[1]))
+                self.add(event := json.loads(events.read()[1]))
+                if event.keys() >= {"number", "timestamp"} and time_of(event) > started:  # each record that the workload writes causes an event
+                    return
 
     def add(self, event):
         self.last_event, details = event.get("number", self.last_event), event.get("metadata", {})
         context = details.get("context") or {}
         if details.get("action") == "instance-migrated" and "from" in context:
             # An overloaded member can lose its lease without an injected fault.
-            happened = datetime.datetime.fromisoformat(event["timestamp"]).timestamp()
+            happened = time_of(event)
             lease_start = happened - 2 * HEALING_THRESHOLD_S
             silent_since = next((at for server, at in self.fault_times.items() if context["from"] in server.names), lease_start)
             instance = key_of("instance", event["project"], details["source"].partition("?")[0].rpartition("/")[2])

@@ -89,7 +89,7 @@ class Outage:
     def recover(self):
         """Starts the servers that are down, waits for the cluster, and reads the failovers."""
         power_on_all([server for server in self.servers if not server.is_running()])
-        self.trial.expect("members", self.trial.busy_members)
+        self.trial.expect("members", lambda: self.trial.busy_members(is_writing=True))
         self.trial.expect("members", lambda: self.trial.failovers.poll(EVENT_TIMEOUT_S) or [])
 
     def action(self, text, perform, *effects):

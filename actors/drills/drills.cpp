@@ -5,6 +5,7 @@
 #include "actors/workflows/members/failover_targets.hpp"
 #include "schemas/drill_keys.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/replica_damage.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 #include "schemas/vault_plan.hpp"
@@ -44,9 +45,11 @@ result<member> choose_member(const workflows::context& ctx, const instance& i,
     on = best.on;
     // For a replica that has lost its manifest, the copy reports a more exact error.
     if (best.data != failover::replica_freshness::none) request.obstacle = best.problem();
-    if (best.problem().empty() && verdict.is_protected && !fence::is_failover_suspended(*s))
+    // A drill finds out whether a damaged replica has been repaired.
+    const bool has_other_cause = best.problem().empty() && !has_damaged_replica(*s, i, on);
+    if (has_other_cause && verdict.is_protected && !fence::is_failover_suspended(*s))
       return fail(errc::refused, "the instance cannot fail over: " + verdict.reason);
-    if (best.problem().empty())
+    if (has_other_cause)
       request.remarks.push_back("no automatic failover, because " + verdict.reason);
   }
   auto m = s->row<member>({}, {on.value}).value_or(member{});

@@ -6,6 +6,7 @@
 #include "actors/state/spreads/pool_health.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/problems/warning_types.hpp"
+#include "schemas/replica_damage.hpp"
 #include "tests/unit/state_world.hpp"
 
 using namespace muster;
@@ -259,6 +260,18 @@ BOOST_AUTO_TEST_CASE(
       "n2: it has too little free memory for the instance and for the others"));
   BOOST_TEST(failover::judge_together(state, {row, row, row}, known, {.has_quorum = true})[2]
                  .is_possible());
+}
+
+BOOST_AUTO_TEST_CASE(replica_that_a_drill_has_found_damaged_is_used_only_if_there_is_no_other) {
+  drill_result found{.outcome = drill_outcome::failed,
+                     .on = second_member,
+                     .reason = std::string("n2: ") + damaged_replica_text + "/data"};
+  found.head.project = {row.head.id.value};
+  put(found, drill_result::id_of(drill_kind::failover));
+  BOOST_CHECK(judged().target == third_member);
+  row.holders = {second_member};
+  BOOST_TEST(judged().reason.starts_with("n2: a drill has found the replica damaged"));
+  BOOST_TEST(judged({.has_quorum = true}).is_possible());
 }
 
 BOOST_AUTO_TEST_CASE(verdict_without_a_replica_member_names_the_reason_of_each_member) {

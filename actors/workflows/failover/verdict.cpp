@@ -13,6 +13,7 @@
 #include "schemas/features.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/replica_damage.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/shared_pools.hpp"
 #include "schemas/witnesses.hpp"
@@ -93,7 +94,8 @@ replica_status replica_on(const state_view& s, const instance& i, const member& 
   const auto all = start_obstacles(s, i, on, known);
   const auto obstacle = is_last_resort(all) ? "" : first_text(all);
   replica.is_last_resort = on.state == member_state::evacuated;
-  replica.caveat = start_caveat(i, on.id(), known);
+  replica.caveat = has_damaged_replica(s, i, on.id()) ? "a drill has found the replica damaged"
+                                                      : start_caveat(i, on.id(), known);
   if (replica.data == replica_freshness::none)
     replica.unusable = obstacle.empty() ? "its first sync has not completed" : obstacle;
   // If the member can at least own the instance, an operator can promote the replica to rescue its
@@ -347,8 +349,10 @@ verdict judge(const state_view& s, const instance& i, const facts& known, const 
     choose_replica(s, i, known, assumed, v);
   if (!v.target && exceeds_all_members(s, i, known)) v.is_misconfigured = true;
   if (v.target && !assumed.is_requested) v.reason = why_not_fenced(s, i);
-  if (const auto caveat = v.target ? start_caveat(i, v.target, known) : "";
-      v.reason.empty() && !caveat.empty() && !assumed.has_quorum)
+  const auto chosen = std::ranges::find(v.replicas, v.target, &replica_status::on);
+  const auto caveat = chosen != v.replicas.end() && !v.recreates ? chosen->caveat
+                                                                 : start_caveat(i, v.target, known);
+  if (v.target && v.reason.empty() && !caveat.empty() && !assumed.has_quorum)
     v.reason = name_of_member(s, v.target) + ": " + caveat +
                ". A failover would start the instance there nevertheless";
   if (!v.reason.empty()) v.target = {};

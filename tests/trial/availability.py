@@ -58,8 +58,8 @@ class Situation(typing.NamedTuple):
     def earliest_failover_s(self, subject):
         """Returns how long after the start of the outage a failover is still forbidden."""
         is_planned = self.condition_of(subject.owner) in PLANNED
-        lacks_pool = self.condition_of(subject.owner) in ANSWERING and (subject.owner, subject.pool) in self.missing_pools
-        if subject.is_recreated and self.grace_s is None and (is_planned or lacks_pool):
+        is_stranded = self.condition_of(subject.owner) in ANSWERING and not self.can_start(subject, subject.owner)
+        if subject.is_recreated and self.grace_s is None and (is_planned or is_stranded):  # its files are probably intact
             return math.inf
         return max(self.threshold_s, DEFAULT_GRACE_S if self.grace_s is None else self.grace_s) if is_planned else 0
 

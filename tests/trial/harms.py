@@ -3,7 +3,7 @@
 # What follows from a member that is gone, slow or unable to write.
 OUTAGE = {"member_down", "no_quorum", "voter_stalled", "failed_over", "failover_impossible", "replica_late", "instances_fenced",
           "start_failed", "application_degraded", "application_unhealthy", "backup_failed", "vault_unfinished", "failover_drill_failed",
-          "restore_drill_failed", "bgp_session_down", "uplink_without_gateway"}
+          "restore_drill_failed", "bgp_session_down", "uplink_without_gateway", "evacuation_overruled"}
 FULL_DISK = OUTAGE | {"disk_full", "pool_full", "kept_files_at_risk", "kept_files_deleted", "instance_crashed", "job_failing",
                       "network_unavailable", "pool_unavailable", "devices_not_applied", "snapshot_failed"}
 ROLLBACK = {"files_set_back", "replica_is_newer", "rolled_back"}
@@ -18,7 +18,7 @@ FAULT_HARMS = {
 
 EVACUATION = {"stopped_by_evacuation", "failover_impossible", "application_degraded", "vm_restarted_by_move"}
 LOST_DISK = OUTAGE | {"pool_unavailable", "pool_read_only", "pool_degraded", "pool_hanging", "instance_files_missing", "instance_crashed"}
-BROKEN_HOST = OUTAGE | {"job_failing", "network_unavailable", "pool_unavailable"}
+BROKEN_HOST = OUTAGE | {"host_defective", "job_failing", "network_unavailable", "pool_unavailable"}
 INTERRUPTED_MAINTENANCE = OUTAGE | EVACUATION | {"maintenance_failed"}
 # The effects of these operations stay until another operation undoes them.
 OPERATION_HARMS = {

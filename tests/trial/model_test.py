@@ -132,8 +132,8 @@ class Availability(unittest.TestCase):
         situations = (self.situation(n1=Condition.BROKEN), self.situation([("n1", "fast")]), self.situation([("n1", "other")]))
         self.assertEqual([situation.due_s(self.REPLICATED) for situation in situations], [40, 40, 0])
 
-    def test_recreation_after_a_planned_stop_or_for_a_missing_pool_needs_an_explicit_grace_time(self):
-        for facts, due_s in (({"n1": Condition.SHUT_DOWN}, 25), ({"missing_pools": [("n1", "fast")]}, 40)):
+    def test_recreation_without_the_loss_of_the_member_needs_an_explicit_grace_time(self):
+        for facts, due_s in (({"n1": Condition.SHUT_DOWN}, 25), ({"missing_pools": [("n1", "fast")]}, 40), ({"n1": Condition.BROKEN}, 40)):
             self.assertEqual([self.situation(grace_s=grace_s, **facts).due_s(self.RECREATED) for grace_s in (None, 25)], [math.inf, due_s])
 
     def test_a_member_that_nobody_has_heard_is_lost_after_five_minutes(self):

@@ -169,10 +169,11 @@ def boot_without_liblxc(server):
 
 @outage("broken-host")
 def break_host(user):
-    case, is_orderly = Outage(user), user.chance(0.5)
+    case, is_orderly, grace_s = Outage(user), user.chance(0.5), user.choose(None, GRACE_S)
     server = case.owner
 
     def perform():
+        case.set_grace(grace_s)
         case.strike(server, kinds=harms.BROKEN_HOST)
         shut_down_server(server) if is_orderly else server.cut_power()
         boot_without_liblxc(server)

@@ -1,6 +1,8 @@
 #include "actors/maintenance/member_steps.hpp"
 
 #include "actors/host/process/detached_command.hpp"
+#include "actors/host/process/process.hpp"
+#include "actors/host/required_programs.hpp"
 #include "actors/maintenance/boot_marks.hpp"
 #include "actors/maintenance/readiness.hpp"
 #include "actors/state/spreads/warnings.hpp"
@@ -44,6 +46,23 @@ std::set<member_id> members_down(const state_view& s) {
   return all;
 }
 
+status check_required_programs() {
+  for (const auto& [name, version_argument, package, purpose] : host::required_programs) {
+    const std::string path = name;
+    std::string fault;
+    if (path.starts_with('/') ? ::access(name, F_OK) != 0 : !host::has_program(path))
+      fault = "is missing";
+    else if (version_argument &&
+             !host::run_program({path.substr(path.rfind('/') + 1), version_argument},
+                                std::chrono::seconds(10)))
+      fault = "does not run";
+    if (!fault.empty())
+      return fail(errc::busy, path + " " + fault + ", and is needed for " + purpose +
+                                  ": install the package " + package);
+  }
+  return ok();
+}
+
 /// Adds the host checks to `check_healthy`. They do not apply before the command, which may be the
 /// repair.
 status check_can_host(const workflows::context& ctx, const state_view& s, const member& me) {
@@ -53,7 +72,7 @@ status check_can_host(const workflows::context& ctx, const state_view& s, const 
   // The other members decide by the warning, which outlasts the defect by a few seconds.
   if (state::is_raised(s, warning_type::host_defective, me.id(), key_of(me)))
     return fail(errc::busy, "the member cannot start instances");
-  return ok();
+  return me.is_witness ? ok() : check_required_programs();
 }
 
 }  // namespace

@@ -137,6 +137,14 @@ class Plans(AvailabilityTest):
         n2.power_cycle()
         self.wait_status(n2, "Online")
 
+    def test_plan_waits_for_a_server_that_has_lost_a_required_program(self):
+        _, n2, _ = self.start(3)
+        rsync = os.path.realpath("/usr/bin/rsync")
+        self.muster("maintain", "--members", n2.name, "--detach", "--no-reboot", "--run", f"mount --bind /bin/false {rsync}")
+        wait_for(lambda: "rsync does not run" in self.plan()["message"], DEADLINE_S, 0.3)
+        n2.run("umount", rsync)
+        self.muster("maintain", "show", "--wait")
+
     def test_instance_that_cannot_move_keeps_running_and_the_command_does_not_run(self):
         n1, n2, _ = self.start_with_witness()
         self.launch("db", n1)

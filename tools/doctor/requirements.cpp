@@ -1,5 +1,8 @@
+#include "actors/host/required_programs.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "tools/doctor/facts.hpp"
+
+#include <ranges>
 
 namespace muster::doctor {
 
@@ -21,19 +24,6 @@ std::span<const kernel_feature> kernel_features() {
 
 std::vector<program> programs_for(const std::string& architecture) {
   std::vector<program> all{
-      {"/usr/share/lxc/config/common.conf", nullptr, "lxc", true, "containers"},
-      {"mount", "--version", "mount", true, "pools and disk devices"},
-      {"ip", "-V", "iproute2", true, "networks"},
-      {"bridge", "-V", "iproute2", true, "networks"},
-      {"tc", "-V", "iproute2", true, "bandwidth limits"},
-      {"nft", "--version", "nftables", true, "NAT, forwards and ACLs"},
-      {"/etc/protocols", nullptr, "netbase", true, "protocol names in firewall rules"},
-      {"dnsmasq", "--version", "dnsmasq-base", true, "DHCP and DNS"},
-      {"dhcp_release", nullptr, "dnsmasq-utils", true, "networks of type ovn"},
-      {"/usr/bin/sqfs2tar", "--version", "squashfs-tools-ng", true, "squashfs images"},
-      {"/usr/bin/prlimit", "--version", "util-linux", true, "squashfs images"},
-      {"/usr/bin/setpriv", "--version", "util-linux", true, "squashfs images"},
-      {"/usr/bin/rsync", "--version", "rsync", true, "copies to and from other servers"},
       {"modprobe", "--version", "kmod", false, "loading kernel modules"},
       {"ping", "-V", "iputils-ping", false, "probes of tunnels and of the path MTU"},
       {"lxcfs", "--version", "lxcfs", false, "showing limits inside containers"},
@@ -49,6 +39,8 @@ std::vector<program> programs_for(const std::string& architecture) {
       {"skopeo", "--version", "skopeo", false, "OCI images"},
       {"umoci", "--version", "umoci", false, "OCI images"},
       {"/usr/bin/tini-static", "--version", "tini", false, "application containers"}};
+  for (const auto& one : host::required_programs | std::views::reverse)
+    all.insert(all.begin(), {one.name, one.version_argument, one.package, true, one.purpose});
   if (architecture == architectures::of_virtual_machines)
     all.insert(
         all.end(),

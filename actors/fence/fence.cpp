@@ -381,6 +381,10 @@ status fence::admit(const state_view& s, const instance& i) {
     if (!is_fencing_confirmed(i)) confirm_fencing(key_of(i));
     return ok();
   }
+  if (boot_clock_ms() < board_->until_ms())
+    return fail(errc::unavailable,
+                "the instance is protected by failover, and the guard process does not start on "
+                "this member: run muster doctor");
   return fail(errc::unavailable,
               "the instance is protected by failover, and this member has had no recent contact "
               "with a quorum, so another member may be starting it");

@@ -72,7 +72,10 @@ status check_can_host(const workflows::context& ctx, const state_view& s, const 
   // The other members decide by the warning, which outlasts the defect by a few seconds.
   if (state::is_raised(s, warning_type::host_defective, me.id(), key_of(me)))
     return fail(errc::busy, "the member cannot start instances");
-  return me.is_witness ? ok() : check_required_programs();
+  if (me.is_witness) return ok();
+  if (const auto caveat = failover::cgroup_caveat(); !caveat.empty())
+    return fail(errc::busy, "the member is not healthy: " + caveat);
+  return check_required_programs();
 }
 
 }  // namespace

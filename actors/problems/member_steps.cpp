@@ -30,9 +30,11 @@ std::string arguments_for(const state_view& s, const instance& i) {
 void add_promotion_steps(const state_view& s, problem& p, const std::string& text) {
   constexpr std::size_t promotions_max = 20;
   std::size_t promotions = 0;
+  const auto owner = s.row<member>({}, {p.is.location.value}).value_or(member{});
+  const auto* option = fence::extension_of(owner) ? " --member-is-off" : "";
   for (const auto& i : s.referring<instance>(by_id(table::member, p.is.location)))
     if (i.owner == p.is.location && !i.holders.empty() && ++promotions <= promotions_max)
-      p.steps.push_back({text, "muster replica promote " + arguments_for(s, i)});
+      p.steps.push_back({text, "muster replica promote " + arguments_for(s, i) + option});
 }
 
 /// Says what muster does about the protected instances of a member that does not count as lost.
@@ -45,6 +47,12 @@ std::string deferred_failover_text(const state_view& s, const member& down) {
            fence::utc_time_text(stop->at_ms +
                                 std::max(1000 * *grace_s, fence::longest_run_ms(down))) +
            ".";
+  if (const auto extension = fence::extension_of(down);
+      extension && !stop && fence::longest_lease_ms(down) != 0 &&
+      (!fence::is_failover_suspended(s) || fence::suspension_end_ms(s)))
+    return "Failover was suspended, so the member may keep running its instances until about " +
+           fence::utc_time_text(extension->at_ms + extension->length_ms) +
+           ". They fail over after that time.";
   return "muster does not fail the member's instances over: the member was stopped in order, or "
          "failover is off or was suspended.";
 }
@@ -97,7 +105,8 @@ bool is_expected_down(const state_view& s, const member& m) {
 bool will_fail_over(const state_view& s, const member& down) {
   return is_lost(down) || down.state == member_state::returned ||
          (!value_in(down.own_config, fence::lease_key).empty() &&
-          !fence::is_failover_suspended(s) && !fence::planned_stop_of(down));
+          !fence::is_failover_suspended(s) && !fence::planned_stop_of(down) &&
+          !fence::extension_of(down));
 }
 
 problem member_down_problem(const state_view& s, const member& down, const problem* explanation,

@@ -2,8 +2,10 @@
 
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/replica_policy.hpp"
+#include "schemas/row_scopes.hpp"
 #include "schemas/shared_pools.hpp"
 
 #include <algorithm>
@@ -20,7 +22,8 @@ bool wants_healing(const state_view& s, const instance& i) {
     });
   }
   if (how == "replica") return !i.holders.empty() && policy.obstacle.empty();
-  return how == "recreate" && s.all<instance_snapshot>(project_id{i.head.id.value}).empty();
+  return how == "recreate" &&
+         (s.cluster_level() >= levels::seventh || s.all<instance_snapshot>(within(i)).empty());
 }
 
 bool is_fencing_confirmed(const instance& i) {

@@ -17,8 +17,8 @@ constexpr const char* suspended_key = "cluster.healing_suspended";
 /// the cluster.
 constexpr const char* guarded_key = "volatile.healing.guarded";
 
-/// Returns whether the instance should fail over to another member when its owner is lost. An
-/// instance with snapshots is never recreated from its image, because it would lose the snapshots.
+/// Returns whether the instance should fail over to another member when its owner is lost. Below
+/// format level 12, an instance with snapshots is not recreated from its image.
 bool wants_healing(const state_view& s, const instance& i);
 /// Returns whether the instance's owner has confirmed that it will stop the instance when the
 /// owner's fencing lease expires.

@@ -64,16 +64,6 @@ class FailedMembers(StrandedTest):
         n2.power_cycle()
         self.wait_no_problem("host_defective")
 
-    def test_host_without_cgroups_loses_its_instance_with_the_newest_files(self):
-        _, n2, _ = self.start(3, {"cluster.healing_threshold": "20"})
-        self.protect("db", n2, {"cluster.replicas.interval": "1H"})
-        self.write("db")
-        n2.power_off()
-        n2.boot().run("umount", "--recursive", "--lazy", "/sys/fs/cgroup")
-        n2.power_on()
-        self.assertIn("cgroup", self.wait_problem("host_defective")["cause"])
-        self.wait_moved("db", n2)
-
     def test_running_instance_leaves_a_pool_that_has_become_read_only(self):
         _, n2, _ = self.start(3)
         for server in self.cluster.members:
@@ -114,8 +104,9 @@ class FailedMembers(StrandedTest):
 class FailedStarts(StrandedTest):
     def break_init(self, name):
         """Returns a function that repairs the container."""
-        self.api.done("DELETE", f"/1.0/instances/{name}/files?path=/sbin/init")
-        return lambda: self.api.done("POST", f"/1.0/instances/{name}/files?path=/sbin/init", "/bin/busybox", {"X-Incus-type": "symlink"})
+        url = f"/1.0/instances/{name}/files?path=/sbin/init"
+        self.api.done("DELETE", url)
+        return lambda: self.api.done("POST", url, "../bin/busybox", headers={"X-Incus-type": "symlink"})
 
     def test_start_that_fails_after_a_move_or_a_restart_is_repeated_where_the_instance_is(self):
         _, n2, n3 = self.start(3)
@@ -166,6 +157,23 @@ class Verdicts(StrandedTest):
         wait_for(lambda: self.shown("web").get("location") not in (None, n2.name), DEADLINE_S, 0.3)
         self.wait_running("web")
 
+    def test_instance_with_a_snapshot_is_recreated_and_its_old_files_keep_the_snapshot(self):
+        _, n2, _ = self.start(3)
+        self.launch("web", n2, {"cluster.healing": "recreate"})
+        self.api.done("POST", "/1.0/instances/web/snapshots", {"name": "daily"})
+        self.assertTrue(wait_for(lambda: self.verdict("web")["possible"], DEADLINE_S, 0.3))
+        self.wait_until_idle(n2)
+        n2.power_off()
+        wait_for(lambda: self.shown("web").get("location") not in (None, n2.name), DEADLINE_S, 0.3)
+        self.wait_running("web")
+        self.assertEqual(self.snapshots_of("web"), [])
+        self.assertIn("snapshots stay there for a week", self.wait_problem("failed_over")["cause"])
+        n2.power_on()
+        wait_for(lambda: "web-before-failover" in self.muster("undelete", on=n2), DEADLINE_S, 1)
+        self.wait_status(n2, "Online")
+        self.muster("undelete", "web-before-failover", on=n2)
+        self.assertEqual((self.snapshots_of("web-before-failover"), self.text_of("web-before-failover")), (["daily"], self.texts["web"]))
+
     def test_verdict_names_a_missing_socket_directory_and_a_foreign_nat_address(self):
         _, n2, _ = self.start(3)
         self.api.done("POST", "/1.0/networks", {"name": "lan", "type": "bridge", "config": {"ipv4.address": "10.30.0.1/24", "ipv6.address": "none"}})
@@ -180,6 +188,16 @@ class Verdicts(StrandedTest):
         self.wait_refusal("web", f"lacks the address {n2.host_address}")
         n2.power_off()
         self.wait_moved("web", n2)
+
+    def test_verdict_names_a_target_without_cgroups_which_still_takes_the_instance(self):
+        n1, n2, _ = self.start_with_witness({"cluster.healing_threshold": "20"})
+        self.protect("db", n2)
+        n1.power_off()
+        n1.boot().run("umount", "--recursive", "--lazy", "/sys/fs/cgroup")
+        n1.power_on()
+        self.wait_refusal("db", "n1: it has no cgroup file system")
+        n2.power_off()
+        self.wait_moved("db", n2)
 
     def test_higher_priority_gets_the_only_free_port(self):
         n1, n2, _ = self.start_with_witness()

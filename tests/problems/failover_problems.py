@@ -73,10 +73,39 @@ class Failovers(FailoverProblemTest):
         self.muster("failover", "suspend")
         self.cluster[2].power_off()
         message, = wait_for(lambda: self.inbox.of("member_down"), 120, 1)
-        self.assertIn("muster replica promote db", message["text"])
+        self.assertIn("muster replica promote db --member-is-off", message["text"])
         self.assertNotRegex(message["text"], "fails its protected|failover begins")
         self.muster("failover", "resume")
-        self.assertIn("does not fail", self.problems("member_down")[0]["action"])
+        self.assertRegex(self.problems("member_down")[0]["action"], "until about .* UTC. They fail over after that time")
+
+    @covers("evacuation_overruled", "failback_failed")
+    def test_evacuated_member_takes_an_instance_that_cannot_move_back(self):
+        n3 = self.start(3, {**FAILOVER, "cluster.healing_failback": "true"})[2]
+        self.api.done("PATCH", "/1.0/cluster/members/n1", {"config": {"scheduler.instance": "manual"}})
+        self.launch("db", "n3", PROTECTED, devices={"web": {"type": "proxy", "listen": "tcp:0.0.0.0:8080", "connect": "tcp:127.0.0.1:80"}})
+        self.wait_protected("db")
+        self.api.done("POST", "/1.0/cluster/members/n2/state", {"action": "evacuate"})
+        n3.power_off()
+        self.wait_running("db", away_from="n3")
+        self.expect_open("evacuation_overruled")
+        self.acknowledge("evacuation_overruled")
+        self.expect_resolved("evacuation_overruled")
+        n3.boot().serve(8080)
+        n3.power_on()
+        self.expect_open("failback_failed")
+        self.assertIn("8080", self.problems("failback_failed")[0]["cause"])
+        n3.stop_services()
+        self.api.done("POST", "/1.0/cluster/members/n3/state", {"action": "restore"})
+        self.expect_resolved("failback_failed")
+
+    @covers("host_defective")
+    def test_member_whose_liblxc_has_no_configuration_cannot_start_instances(self):
+        host = self.start(3)[1]
+        host.run("mount", "-t", "tmpfs", "none", "/usr/share/lxc/config")
+        self.expect_open("host_defective")
+        self.delete_warning("host_defective")
+        host.run("umount", "/usr/share/lxc/config")
+        self.expect_resolved("host_defective")
 
     @covers("promotion_awaited", "volume_promotion_awaited", "instance_files_missing")
     def test_replaced_member_leaves_instances_without_files(self):

@@ -76,7 +76,8 @@ BOOST_AUTO_TEST_CASE(a_missing_module_is_an_error_only_if_it_is_required) {
   BOOST_TEST(level_of(seen, "kernel.8021q") == "note");
 }
 
-BOOST_AUTO_TEST_CASE(unloaded_kernel_module_is_reported_as_unchecked_if_the_kernel_has_no_module_list) {
+BOOST_AUTO_TEST_CASE(
+    unloaded_kernel_module_is_reported_as_unchecked_if_the_kernel_has_no_module_list) {
   seen.kernel.on_disk.reset();
   seen.kernel.loaded = {"veth"};
   BOOST_TEST(level_of(seen, "kernel.vxlan") == "unchecked");
@@ -97,7 +98,8 @@ BOOST_AUTO_TEST_CASE(a_refused_user_namespace_is_an_error_for_root_and_unchecked
   BOOST_TEST(level_of(seen, "kernel.user-namespaces") == "unchecked");
 }
 
-BOOST_AUTO_TEST_CASE(ubuntu_user_namespace_restriction_is_only_informational_because_root_is_exempt) {
+BOOST_AUTO_TEST_CASE(
+    ubuntu_user_namespace_restriction_is_only_informational_because_root_is_exempt) {
   seen.kernel.sysctls["kernel.apparmor_restrict_unprivileged_userns"] = "1";
   BOOST_TEST(level_of(seen, "kernel.apparmor_restrict_unprivileged_userns") == "note");
   seen.apparmor.is_userns_profile_loaded = true;
@@ -168,6 +170,15 @@ BOOST_AUTO_TEST_CASE(pool_is_flagged_if_its_file_system_is_unsuited_to_replicas)
   BOOST_TEST(level_of(seen, "pool.fast.replicas") == "warning");
   pool.error = "Permission denied";
   BOOST_TEST(level_of(seen, "pool.fast.replicas") == "unchecked");
+}
+
+BOOST_AUTO_TEST_CASE(command_that_creates_a_better_pool_leaves_out_the_witnesses) {
+  seen.pools.front().driver = "dir";
+  seen.pools.front().shares_blocks = false;
+  seen.cluster.is_clustered = true;
+  seen.cluster.other_witnesses = {"w1"};
+  BOOST_TEST(
+      finding_of(seen, "pool.fast.replicas").fix.contains("cut -d, -f1 | grep -vxFe w1); do"));
 }
 
 BOOST_AUTO_TEST_CASE(clock_offset_is_reported_only_beyond_the_uncertainty_of_its_measurement) {

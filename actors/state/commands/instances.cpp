@@ -2,10 +2,12 @@
 #include "actors/state/commands/moved_volumes.hpp"
 #include "actors/state/commands/ownership.hpp"
 #include "actors/state/commands/protection.hpp"
+#include "actors/state/commands/remaking.hpp"
 #include "actors/state/device_claims.hpp"
 #include "actors/state/handlers.hpp"
 #include "actors/state/lifecycle.hpp"
 #include "actors/state/live_pool_moves.hpp"
+#include "actors/state/log_rules.hpp"
 #include "actors/state/networks/network_changes.hpp"
 #include "actors/state/references/volume_replicas.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
@@ -57,6 +59,12 @@ outcome handle(transaction& tx, const requestor& who, const move_instance& b) {
     if (!may_receive(*target)) return refuse(errc::unavailable, "Cluster member is evacuated");
     row->status = instance_status::creating;
     resume_intent(tx, *row);
+    // The snapshots stay with the former files, which the lost member then keeps for a week.
+    if (tx.level() >= levels::seventh && !tx.all<instance_snapshot>(within(*row)).empty()) {
+      replace_snapshots(tx, *row, {});
+      row->lost.push_back(row->generation);
+      if (row->lost.size() > log_rules::lost_kept) row->lost.erase(row->lost.begin());
+    }
   }
   const auto origin = origin_of_move(tx, row->owner, b.lost_generation != 0);
   change_owner(tx, *row, b.owner);

@@ -257,6 +257,9 @@ workflows::calls::host_facts answer_fact_request(const context& ctx, const fact_
         own.obstacles.push_back({id, std::move(why)});
       else if (auto caveat = host_caveat(*s, i); !caveat.empty())
         own.caveats.push_back({id, std::move(caveat)});
+  if (const auto caveat = cgroup_caveat(); !caveat.empty())
+    for (const auto* ids : {&asked.replicas, &asked.starts})
+      for (const auto id : *ids) own.caveats.push_back({id, caveat});
   for (const auto id : asked.running)
     own.memory_used.push_back({id, unreclaimable_memory(ctx, id)});
   const auto memory = workflows::own_load(ctx, false).memory;

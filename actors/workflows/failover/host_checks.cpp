@@ -16,6 +16,7 @@
 #include "schemas/projects.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -126,12 +127,17 @@ std::optional<host_defect> find_host_defect() {
     }
     return host_defect{false, std::string("liblxc cannot read ") + lxc_defaults};
   }
-  if (::access("/sys/fs/cgroup/cgroup.procs", F_OK) != 0 &&
-      ::access("/sys/fs/cgroup/pids", F_OK) != 0 && ::access("/sys/fs/cgroup/devices", F_OK) != 0)
-    return host_defect{false, "no cgroup file system is mounted at /sys/fs/cgroup"};
   if (int most = 0; std::ifstream("/proc/sys/user/max_user_namespaces") >> most && most == 0)
     return host_defect{false, "user.max_user_namespaces is 0"};
   return std::nullopt;
+}
+
+std::string cgroup_caveat() {
+  const bool has_cgroups = std::ranges::any_of(
+      std::array{"/sys/fs/cgroup/cgroup.procs", "/sys/fs/cgroup/pids", "/sys/fs/cgroup/devices"},
+      [](const char* path) { return ::access(path, F_OK) == 0; });
+  return has_cgroups ? ""
+                     : "it has no cgroup file system at /sys/fs/cgroup, so it enforces no limits";
 }
 
 std::string host_caveat(const state_view& s, const instance& i) {

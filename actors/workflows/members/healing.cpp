@@ -204,19 +204,21 @@ status member_failover::hand_over(const state_view& s, const assessed& one) cons
   MUSTER_TRY(recreate_elsewhere(ctx_, by_, s, one.row, lost_, *one.start));
   // The problem of an outage names its failovers. A member that is excluded or left out has no
   // such problem, or joins again before that problem is announced.
-  if ((state::is_raised(s, warning_type::disk_outdated, lost_.id(), {}) ||
-       state::is_raised(s, warning_type::records_set_back, lost_.id(), {}) ||
-       s.row<member_standing>({}, lost_.head.id).value_or(member_standing{}).is_left_out) &&
-      supports(s, feature::surviving_disks))
-    warn_on_error(
-        ctx_.submit(
-            by_,
-            raise_warning{
-                warning_type::failed_over, one.start->target.id(), key_of(one.row),
-                "The instance was recreated from its image, without the files that it had on " +
-                    lost_.name,
-                severity::moderate}),
-        "Failed to record the loss of instance " + one.row.name);
+  const bool is_unannounced =
+      state::is_raised(s, warning_type::disk_outdated, lost_.id(), {}) ||
+      state::is_raised(s, warning_type::records_set_back, lost_.id(), {}) ||
+      s.row<member_standing>({}, lost_.head.id).value_or(member_standing{}).is_left_out ||
+      !how_.assumed.lost.contains(lost_.id());
+  const bool has_snapshots = !s.all<instance_snapshot>(within(one.row)).empty();
+  if ((!is_unannounced && !has_snapshots) || !supports(s, feature::surviving_disks)) return ok();
+  const auto text =
+      "The instance was recreated from its image, without the files that it had on " + lost_.name +
+      (has_snapshots ? ". These files and the instance's snapshots stay there for a week after "
+                       "that member is back. To restore them as a copy, run: muster undelete"
+                     : "");
+  warn_on_error(ctx_.submit(by_, raise_warning{warning_type::failed_over, one.start->target.id(),
+                                               key_of(one.row), text, severity::moderate}),
+                "Failed to record the loss of instance " + one.row.name);
   return ok();
 }
 

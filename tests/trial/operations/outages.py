@@ -314,7 +314,7 @@ def lose_server_during_maintenance(user):
     maintained, other = user.random.sample([case.owner, case.replica_member()], 2)
     lost = user.choose(maintained, other, other, other, *case.trial.cluster.witnesses)
     step, work = user.choose("command", *MAINTENANCE_STEPS), Maintenance(case, [maintained])
-    cause = f"{'the member in maintenance' if lost is maintained else 'another member'} was lost at the step {step} of a maintenance"
+    cause = f"{'the member in maintenance' if lost is maintained else 'another member'} was lost during a maintenance"
 
     def perform():
         if step != "command":

@@ -111,6 +111,8 @@
     "Planned stops and suspensions are recorded with a lease, and end after a set time")           \
   X(surrendered_instances, seventh,                                                                \
     "An instance fails over from a member that is online, but cannot run the instance")            \
+  X(recreation_with_snapshots, seventh,                                                            \
+    "A failover recreates an instance that has snapshots, and leaves them with its old files")     \
   X(event_hubs, seventh, "Members publish events, and event hubs relay them")
 // clang-format on
 

@@ -2,8 +2,8 @@
 
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/features.hpp"
 #include "schemas/replica_policy.hpp"
 #include "schemas/row_scopes.hpp"
 #include "schemas/shared_pools.hpp"
@@ -22,8 +22,8 @@ bool wants_healing(const state_view& s, const instance& i) {
     });
   }
   if (how == "replica") return !i.holders.empty() && policy.obstacle.empty();
-  return how == "recreate" &&
-         (s.cluster_level() >= levels::seventh || s.all<instance_snapshot>(within(i)).empty());
+  return how == "recreate" && (supports(s, feature::recreation_with_snapshots) ||
+                               s.all<instance_snapshot>(within(i)).empty());
 }
 
 bool is_fencing_confirmed(const instance& i) {

@@ -39,7 +39,8 @@ BOOST_AUTO_TEST_CASE(each_feature_keeps_its_level) {
         "peer_address_checks", "problem_records", "volume_replicas", "volume_identities",
         "lasting_replicas", "vault_selections", "confirmed_backups", "default_pool_storage",
         "atomic_stateful_stops", "event_hubs", "unpacked_images",
-        "intact_image_copies", "surviving_disks", "planned_stops", "surrendered_instances"}},
+        "intact_image_copies", "surviving_disks", "planned_stops", "surrendered_instances",
+        "recreation_with_snapshots"}},
   };
   // clang-format on
   for (const auto& row : feature_table)

@@ -19,6 +19,7 @@
 #include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/features.hpp"
 #include "schemas/file_positions.hpp"
 #include "schemas/intent.hpp"
 
@@ -60,7 +61,8 @@ outcome handle(transaction& tx, const requestor& who, const move_instance& b) {
     row->status = instance_status::creating;
     resume_intent(tx, *row);
     // The snapshots stay with the former files, which the lost member then keeps for a week.
-    if (tx.level() >= levels::seventh && !tx.all<instance_snapshot>(within(*row)).empty()) {
+    if (supports(tx, feature::recreation_with_snapshots) &&
+        !tx.all<instance_snapshot>(within(*row)).empty()) {
       replace_snapshots(tx, *row, {});
       row->lost.push_back(row->generation);
       if (row->lost.size() > log_rules::lost_kept) row->lost.erase(row->lost.begin());
